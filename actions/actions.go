@@ -161,12 +161,12 @@ func Registry(c Context) engine.Registry {
 		"find-other-certs":    othercerts.FindSpec(),                   // finds those that a rotation has yet to sign again
 
 		// CAs.
-		"read-cas":      ca.ReadCAsSpec(),                               // describes what each host has
-		"choose-cas":    ca.ChooseCAsSpec(),                             // decides what all hosts must have
-		"install-cas":   replaced.Saving(ca.InstallCAsSpec(!c.RealRun)), // gives that to a host
-		"publish-ca":    workloads.PublishCASpec(),                      // stores the CA for nodes that join later
-		"roll-pods":     workloads.RollPodsSpec(),                       // replaces pods, which read the CA only at startup
-		"find-left-out": workloads.FindLeftOutSpec(),                    // finds nodes that are not in the inventory
+		"read-cas":      ca.ReadCAsSpec(),                     // describes what each host has
+		"choose-cas":    ca.ChooseCAsSpec(),                   // decides what all hosts must have
+		"install-cas":   replaced.Saving(ca.InstallCAsSpec()), // gives that to a host
+		"publish-ca":    workloads.PublishCASpec(),            // stores the CA for nodes that join later
+		"roll-pods":     workloads.RollPodsSpec(),             // replaces pods, which read the CA only at startup
+		"find-left-out": workloads.FindLeftOutSpec(),          // finds nodes that are not in the inventory
 
 		// New keys for CAs and service accounts.
 		"plan-rotation":        rotate.PlanRotationSpec(),                  // reads from the hosts which stages remain

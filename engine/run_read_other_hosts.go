@@ -33,6 +33,12 @@ type hostObserver interface {
 	Variable(name string) any
 }
 
+// IsPlan tells the Check of an action whether the run is a plan.
+func (r readOnly) IsPlan() bool {
+	_, isPlan := r.Probe.(*planProbe)
+	return isPlan
+}
+
 // Variable implements hostObserver.
 func (r *recorder) Variable(name string) any {
 	if !r.s.plan.Reads(name) {

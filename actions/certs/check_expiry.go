@@ -8,6 +8,7 @@ import (
 	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
@@ -99,7 +100,7 @@ var _ engine.Action = (*CheckExpiry)(nil)
 
 // Check implements engine.Action.
 func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	a.host = examine.NameOf(p)
+	a.host, _ = inrun.Entry(p)
 	if a.OnlyOthers {
 		out := a.summarize(kube.Layout{}, nil, time.Time{})
 		out.OnlyOthers = true

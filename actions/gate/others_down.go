@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -19,20 +20,11 @@ import (
 // The gate is tried for minutes, because the master before this one may still be starting. A master that is down
 // because of its certificates, or of a service that is stopped, does not come back by itself, so the gate gives up then.
 
-// otherHosts is implemented by the Probe that the engine gives to an action.
-type otherHosts interface {
-	OtherHosts(ctx context.Context, wanted func(groups []string, active bool) bool) map[string]engine.Probe
-}
-
 // othersDown returns an error if the problems with etcd's members or with the API servers are due to other masters
 // that do not come back by themselves.
 func (a *HealthGate) othersDown(ctx context.Context, p engine.Probe, members, servers gate, problems string) error {
-	run, ok := p.(otherHosts)
-	if !ok {
-		return nil
-	}
 	var damaged, stopped []string
-	masters := run.OtherHosts(ctx, func(groups []string, _ bool) bool { return slices.Contains(groups, "masters") })
+	masters := inrun.OtherHosts(ctx, p, func(groups []string, _ bool) bool { return slices.Contains(groups, "masters") })
 	for _, name := range slices.Sorted(maps.Keys(masters)) {
 		layout, now, err := node.SurveyNow(ctx, masters[name])
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -22,19 +23,13 @@ const maxReads = 5
 // second one if flags refer to certificates elsewhere, and another one for each configuration
 // that refers to more files. In a run, the layout also has the settings that the site has made for the host.
 func Survey(ctx context.Context, p engine.Probe) (kube.Layout, error) {
-	var name string // A step may also survey other hosts than its own.
-	var groups []string
-	if host, isInRun := p.(interface{ InventoryEntry() (string, []string) }); isInRun {
-		name, groups = host.InventoryEntry()
-	}
+	name, groups := inrun.Entry(p) // A step may also survey other hosts than its own.
 	layout, err := engine.Recall(ctx, "survey of "+name, func() (kube.Layout, error) { return survey(ctx, p) })
 	// The inventory says what a host is. Whatever its files claim, they do not give a worker the rights of a master.
 	if slices.Contains(groups, "workers") && !slices.Contains(groups, "masters") && !slices.Contains(groups, "etcd") {
 		layout = layout.AsWorker()
 	}
-	if host, isInRun := p.(interface{ Variable(name string) any }); isInRun {
-		layout.Site.Missing, _ = host.Variable("missing").(string)
-	}
+	layout.Site.Missing = inrun.Text(p, "missing")
 	return layout, err
 }
 

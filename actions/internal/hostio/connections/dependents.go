@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/clusterview"
+	"certbook/actions/internal/hostio/inrun"
 	record "certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/secrets"
@@ -59,7 +60,7 @@ func (t *Trials) TryDependents(ctx context.Context, p engine.Probe, l kube.Layou
 	shared := t.dependentsOf(h, view)
 	replaced, last := record.ReadReplaced(ctx, p, h.found, now)
 	master := secrets.Master{Client: client, Found: h.found, Replaced: replaced, Last: last, Now: now}
-	maySearch := !isCheck && !engine.Recalls(ctx) // A plan recalls, and cannot record what it finds.
+	maySearch := !isCheck && !inrun.IsPlan(p) // A plan cannot record what it finds.
 
 	var webhooks Dependents
 	var copies secrets.Report

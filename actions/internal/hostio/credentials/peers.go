@@ -7,16 +7,12 @@ import (
 	"slices"
 	"sync"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
 )
-
-// observer is implemented by the Probe and the Host that the engine gives to an action.
-type observer interface {
-	OtherHosts(ctx context.Context, wanted func(groups []string, active bool) bool) map[string]engine.Probe
-}
 
 // Peers reads the other hosts of the cluster: every master and host of etcd in the inventory that can be
 // reached, even if --limit excludes it, and the hosts that the run works on. Workers are only read if
@@ -24,17 +20,13 @@ type observer interface {
 //
 // Outside a run there are no peers.
 func Peers(ctx context.Context, p engine.Probe, withWorkers bool) ([]pki.Credentials, error) {
-	run, ok := p.(observer)
-	if !ok {
-		return nil, nil
-	}
-	peers, err := readAll(ctx, run.OtherHosts(ctx, mayBeMaster))
+	peers, err := readAll(ctx, inrun.OtherHosts(ctx, p, mayBeMaster))
 	if err != nil {
 		return nil, err
 	}
 	if withWorkers {
 		// A worker that fails now is left to its own steps.
-		workers, _ := readAll(ctx, run.OtherHosts(ctx, func(groups []string, active bool) bool {
+		workers, _ := readAll(ctx, inrun.OtherHosts(ctx, p, func(groups []string, active bool) bool {
 			return active && isWorker(groups)
 		}))
 		for _, worker := range workers {
@@ -54,12 +46,8 @@ func OtherMasters(ctx context.Context, p engine.Probe) []engine.Probe {
 // OtherMastersAndUnread is [OtherMasters], and also counts those in the inventory that it does not return, because
 // they cannot be reached or --limit excludes them by name.
 func OtherMastersAndUnread(ctx context.Context, p engine.Probe) (masters []engine.Probe, unread int) {
-	run, ok := p.(observer)
-	if !ok {
-		return nil, 0
-	}
 	wanted := 0
-	byName := run.OtherHosts(ctx, func(groups []string, active bool) bool {
+	byName := inrun.OtherHosts(ctx, p, func(groups []string, active bool) bool {
 		if !mayBeMaster(groups, active) {
 			return false
 		}

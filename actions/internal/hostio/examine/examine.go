@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
@@ -29,7 +30,8 @@ type Examination struct {
 // has changed gets a new one. It is also dropped when a step changes any host. [kube.Layout.Verdict] judges its
 // certificates with the settings of the site.
 func Host(ctx context.Context, p engine.Probe, layout kube.Layout) (Examination, error) {
-	e, err := engine.Remember(ctx, "examination of "+NameOf(p)+" "+layout.Digest(), func() (Examination, error) {
+	name, _ := inrun.Entry(p)
+	e, err := engine.Remember(ctx, "examination of "+name+" "+layout.Digest(), func() (Examination, error) {
 		found := kube.Inventory(layout, nil)
 		public, err := publicKeys(ctx, p, layout, found)
 		return Examination{findFaults(ctx, p, layout, found, public), public}, cmp.Or(err, ctx.Err())
@@ -41,14 +43,6 @@ func Host(ctx context.Context, p engine.Probe, layout kube.Layout) (Examination,
 // WithoutKeys is [Host] for a step that is told not to read private keys.
 func WithoutKeys(ctx context.Context, p engine.Probe, layout kube.Layout) Examination {
 	return Examination{Found: findFaults(ctx, p, layout, kube.Inventory(layout, nil), nil)}
-}
-
-// NameOf returns the name that the inventory has for a host, or "" outside a run.
-func NameOf(p engine.Probe) (name string) {
-	if host, isInRun := p.(interface{ InventoryEntry() (string, []string) }); isInRun {
-		name, _ = host.InventoryEntry()
-	}
-	return name
 }
 
 // findFaults gives the certificates their faults. If public is nil, keys are not compared.

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/engine"
 	"certbook/engine/system"
 )
@@ -32,11 +33,8 @@ type Origin struct {
 
 // OriginOf returns the origin of a step that works on the host of a probe.
 func OriginOf(w engine.Workspace, p engine.Probe) Origin {
-	origin := Origin{Run: w.Run, Step: w.Step}
-	if host, isInRun := p.(interface{ InventoryEntry() (string, []string) }); isInRun {
-		origin.Host, _ = host.InventoryEntry()
-	}
-	return origin
+	host, _ := inrun.Entry(p)
+	return Origin{Run: w.Run, Step: w.Step, Host: host}
 }
 
 // localChange is a change on the controller, as its list has it.

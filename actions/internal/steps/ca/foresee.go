@@ -1,11 +1,13 @@
 package ca
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"path"
 	"slices"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/renew"
 	"certbook/engine"
@@ -61,13 +63,7 @@ func (h restoredHost) PublicKeys(ctx context.Context, paths ...string) (map[stri
 
 // OtherHosts returns the other hosts of the run, which tell what a lost file contained.
 func (h restoredHost) OtherHosts(ctx context.Context, wanted func(groups []string, active bool) bool) map[string]engine.Probe {
-	run, isInRun := h.Probe.(interface {
-		OtherHosts(context.Context, func([]string, bool) bool) map[string]engine.Probe
-	})
-	if !isInRun {
-		return nil
-	}
-	return run.OtherHosts(ctx, wanted)
+	return inrun.OtherHosts(ctx, h.Probe, wanted)
 }
 
 // warnOfLaterGuesses adds to the changes of a plan the warnings about the damaged files that the new CAs will sign.
@@ -75,7 +71,14 @@ func warnOfLaterGuesses(ctx context.Context, host restoredHost, res *engine.Resu
 	if len(host.files) == 0 {
 		return
 	}
-	renewal := &renew.RenewCerts{Missing: "generate", External: "skip"}
+	// These are the settings of the renewal that directly follows in the playbooks. It is not limited by the variable
+	// names, because the host needs all of its certificates to work with the new CAs.
+	renewal := &renew.RenewCerts{
+		Missing:  cmp.Or(inrun.Text(host.Probe, "missing"), "generate"),
+		Config:   inrun.Text(host.Probe, "config"),
+		Signer:   inrun.Text(host.Probe, "signer"),
+		External: "skip",
+	}
 	later, _ := renewal.Check(ctx, host) // The renewal's own step reports what it refuses.
 	advised := 0
 	for _, change := range later.Changes {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/cafiles"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
@@ -23,18 +24,17 @@ type installCAs struct {
 	Host   string         `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 	Master bool           `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a control-plane node; no other host gets a private key"`
 
-	isInPlan  bool
 	written   []string
 	keyless   []string // the warnings about CAs that this step has restored without their private keys
 	replaced  issue.Files
 	workspace engine.Workspace
 }
 
-// InstallCAsSpec describes the action install-cas, for a plan or for a run.
-func InstallCAsSpec(isInPlan bool) engine.Spec {
+// InstallCAsSpec describes the action install-cas.
+func InstallCAsSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &installCAs{isInPlan: isInPlan, workspace: w, replaced: issue.Files{Dir: w.Replaced()}}
+			return &installCAs{workspace: w, replaced: issue.Files{Dir: w.Replaced()}}
 		},
 		Outdates: true,
 		Verb:     "write",
@@ -150,7 +150,7 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 		res.Changes = append(res.Changes, g.changes(a.Host)...)
 		res.Warnings = append(res.Warnings, a.warnOfMissingKey(g)...)
 	}
-	if a.isInPlan && a.Master {
+	if inrun.IsPlan(p) && a.Master {
 		warnOfLaterGuesses(ctx, afterFilling(p, gaps), &res)
 	}
 	res.Warnings = append(res.Warnings, a.keyless...)

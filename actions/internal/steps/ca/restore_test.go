@@ -55,7 +55,7 @@ func choose(t *testing.T, a chooseCAs, masters ...*clustertest.Host) []pki.Chose
 // install runs install-cas, and returns what it had planned.
 func install(t *testing.T, name string, h *clustertest.Host, chosen []pki.ChosenCA) (planned []string) {
 	t.Helper()
-	a, _ := InstallCAsSpec(false).New(engine.Workspace{Run: "20260101T000000Z-000000", Step: "files"}).(*installCAs)
+	a, _ := InstallCAsSpec().New(engine.Workspace{Run: "20260101T000000Z-000000", Step: "files"}).(*installCAs)
 	a.CAs, a.Host, a.Master = chosen, name, slices.Contains(h.Groups, "masters")
 	res, err := a.Check(t.Context(), h)
 	require.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/credentials"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
@@ -48,7 +49,6 @@ func (ca authority) withoutRevoked(own pki.Bundle) (pki.Bundle, bool) {
 // observer is implemented by the Probe and the Host that the engine gives to an action.
 type observer interface {
 	OtherHost(ctx context.Context, name string) engine.Probe
-	OtherHosts(ctx context.Context, wanted func(groups []string, active bool) bool) map[string]engine.Probe
 }
 
 // cluster reads the hosts that have CAs. It surveys each of them at most once.
@@ -78,11 +78,7 @@ func (c *cluster) probe(ctx context.Context, host string) (engine.Probe, error) 
 
 // members returns the other hosts of a group that can be reached, and whether the inventory has any.
 func (c *cluster) members(ctx context.Context, group string) (reached []string, exist bool) {
-	run, ok := c.own.(observer)
-	if !ok {
-		return nil, false
-	}
-	probes := run.OtherHosts(ctx, func(groups []string, _ bool) bool {
+	probes := inrun.OtherHosts(ctx, c.own, func(groups []string, _ bool) bool {
 		isMember := slices.Contains(groups, group)
 		exist = exist || isMember
 		return isMember

@@ -1,0 +1,40 @@
+// Package inrun asks the engine about the run to which a probe belongs. Outside a run, each answer is empty.
+package inrun
+
+import (
+	"context"
+
+	"certbook/engine"
+)
+
+// Entry returns the name and the groups that the inventory has for a host.
+func Entry(p engine.Probe) (name string, groups []string) {
+	if run, ok := p.(interface{ InventoryEntry() (string, []string) }); ok {
+		return run.InventoryEntry()
+	}
+	return "", nil
+}
+
+// Text returns the value that a variable has for a host, if it is a string and the playbook reads it.
+func Text(p engine.Probe, variable string) (value string) {
+	if run, ok := p.(interface{ Variable(name string) any }); ok {
+		value, _ = run.Variable(variable).(string)
+	}
+	return value
+}
+
+// IsPlan reports whether the run is a plan, which changes nothing.
+func IsPlan(p engine.Probe) bool {
+	run, ok := p.(interface{ IsPlan() bool })
+	return ok && run.IsPlan()
+}
+
+// OtherHosts returns the other hosts of the inventory that are wanted and can be reached, by name.
+func OtherHosts(ctx context.Context, p engine.Probe, wanted func(groups []string, active bool) bool) map[string]engine.Probe {
+	if run, ok := p.(interface {
+		OtherHosts(context.Context, func([]string, bool) bool) map[string]engine.Probe
+	}); ok {
+		return run.OtherHosts(ctx, wanted)
+	}
+	return nil
+}
