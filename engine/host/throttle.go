@@ -21,6 +21,10 @@ import (
 // (MaxStartups), and closes others at random. Six masters behind one jump host are
 // enough to reach this limit. A connection that was closed is retried after a pause,
 // and from then on only a few at a time log in to that server.
+//
+// Since OpenSSH 9.8, a server also blocks an address for a while after failed logins
+// (PerSourcePenalties). A client cannot tell the two cases apart, but its retries do not
+// prolong a penalty, and they outlast a short one.
 
 // maxLogins is the number of parallel logins to a server that has closed a connection.
 const maxLogins = 2
@@ -29,7 +33,7 @@ const maxLogins = 2
 // keeps others waiting.
 const quickAnswer = 500 * time.Millisecond
 
-// errDropped is returned if a server closes the connection without sending anything.
+// errDropped is returned if a server closes the connection without an SSH greeting.
 var errDropped = errors.New("turned away")
 
 // throttled contains the servers that have closed connections. Each channel has
@@ -45,9 +49,10 @@ func (p *hop) connect(ctx context.Context, via *ssh.Client, opt SSHOptions) (*ss
 			return c, err
 		}
 		if time.Since(begin) > 3*p.ConnectTimeout {
-			return nil, display.WithFix(display.Errorf("%s closes the connection without a response (%d attempts in %v)",
+			return nil, display.WithFix(display.Errorf("%s closes the connection before the login (%d attempts in %v)",
 				p.address(), try, time.Since(begin).Round(time.Second)),
-				display.Message("check its log for the reason, and increase MaxStartups in its sshd_config if there are many connections at once"))
+				display.Message("check its log for the reason; if there are many connections at once, increase MaxStartups in its sshd_config; "+
+					"after failed logins, wait until PerSourcePenalties no longer blocks this address (by default, 10 minutes at most)"))
 		}
 		throttled.LoadOrStore(p.address(), make(chan struct{}, maxLogins))
 		pause := time.NewTimer(min(time.Duration(try)*100*time.Millisecond, p.ConnectTimeout/4) + rand.N(100*time.Millisecond))
@@ -77,7 +82,7 @@ func (p *hop) connectOnce(ctx context.Context, via *ssh.Client, opt SSHOptions) 
 	}
 	watched := &greetingConn{Conn: conn}
 	c, err := p.handshake(ctx, watched, opt)
-	if isHangUp(err) && watched.silent() {
+	if isHangUp(err) && watched.wasTurnedAway() {
 		return nil, errDropped
 	}
 	return c, err
@@ -126,10 +131,11 @@ func (c *greetingConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// silent reports whether the server sent no greeting. Newer servers send the reason
-// instead.
-func (c *greetingConn) silent() bool {
+// wasTurnedAway reports whether the server sent nothing, or one of sshd's refusals in place of a greeting.
+func (c *greetingConn) wasTurnedAway() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.received) == 0 || bytes.HasPrefix(c.received, []byte("Exceeded MaxStartups"))
+	return len(c.received) == 0 ||
+		bytes.HasPrefix(c.received, []byte("Exceeded MaxStartups")) ||
+		bytes.HasPrefix(c.received, []byte("Not allowed at this time")) // OpenSSH says this since 9.8.
 }
