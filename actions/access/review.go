@@ -12,6 +12,7 @@ import (
 
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -254,7 +255,7 @@ func (p *planner) command(context string, client *x509.Certificate) string {
 
 // withSudo returns the command that fulfils a request for the administrator as root. sudo drops $KUBECONFIG.
 func (r Request) withSudo() string {
-	argv := []string{"sudo", "certbook", "kubeconfig"}
+	argv := []string{"kubeconfig"}
 	if r.Context != "" {
 		argv = append(argv, "--context", r.Context)
 	}
@@ -263,7 +264,7 @@ func (r Request) withSudo() string {
 			argv = append(argv, "--kubeconfig", name)
 		}
 	}
-	return engine.Command{Argv: argv}.Line() + r.Flags
+	return advice.ProgramWithSudo() + " " + engine.Command{Argv: argv}.Line() + r.Flags
 }
 
 // csvField quotes a value of --group, which would otherwise be split at its commas.

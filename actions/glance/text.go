@@ -8,6 +8,7 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -21,7 +22,7 @@ func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
 			if m.HA && inventory != "" && args[0] == "repair" {
 				args = append(args, "-i", inventory)
 			}
-			return m.withSudo("certbook " + strings.Join(args, " "))
+			return m.asTyped("certbook " + strings.Join(args, " "))
 		})
 		return
 	}
@@ -33,14 +34,16 @@ func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
 		fmt.Fprintln(w, display.Wrap(display.Line(line), s.Width, 0))
 	}
 	command, purpose := m.next(inventory)
-	fmt.Fprintf(w, "\n%s %s   # %s\n", s.Say("next:"), m.withSudo(command), s.Text(purpose))
+	fmt.Fprintf(w, "\n%s %s   # %s\n", s.Say("next:"), m.asTyped(command), s.Text(purpose))
 }
 
-func (m *Master) withSudo(command string) string {
-	if m.Sudo {
-		return "sudo " + command
+// asTyped returns a command of certbook with the sudo and the path that this user needs.
+func (m *Master) asTyped(command string) string {
+	_, arguments, _ := strings.Cut(command, "certbook")
+	if m.Sudo || !m.Root {
+		return advice.ProgramWithSudo() + arguments
 	}
-	return command
+	return advice.Program() + arguments
 }
 
 // needsRepair reports whether something has stopped working, or a person has to act before a renewal can begin.

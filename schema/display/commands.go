@@ -17,6 +17,9 @@ const (
 	// commandFormat is the format of the phrases that [Command] records.
 	commandFormat = program + "%s"
 
+	// sudoWithPath is what a reader types if sudo does not search the usual directory of the program, as on RHEL.
+	sudoWithPath = "sudo /usr/local/bin/certbook"
+
 	// commandMark stands before and after the arguments of a named command while a message is put together.
 	commandMark = "\x00"
 )
@@ -54,6 +57,9 @@ func (l Language) Completed(english, typed string, withFlags func(arguments stri
 // completing returns the text that fill makes of a format, with the commands that the format names completed. Their
 // arguments may only be known after fill, as in 'certbook rollback %s'.
 func (t translator) completing(format string, fill func(format string) string) string {
+	if t.typed == sudoWithPath { // The other masters most likely need the path too.
+		format = strings.ReplaceAll(format, "sudo "+program, sudoWithPath+" ")
+	}
 	if t.withFlags == nil || !namedCommand().MatchString(format) {
 		return fill(format)
 	}

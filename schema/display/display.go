@@ -157,11 +157,14 @@ func Labeled(label, command string, width int) string {
 	return label + " " + command
 }
 
+// typedProgram matches the ways in which a command starts Certbook, with or without sudo and a path.
+const typedProgram = `(?:sudo (?:\\ |\S)*certbook\S*|(?:\./|\S*bin/)?certbook)`
+
 // command matches a fix that is only a command.
-var command = lazy.Regexp(`^((sudo )?certbook|cp|etcdctl|kubeadm|kubectl|mkdir|mv|rm|systemctl|\{) `)
+var command = lazy.Regexp(`^(` + typedProgram + `|cp|etcdctl|kubeadm|kubectl|mkdir|mv|rm|systemctl|\{) `)
 
 // proseAndCommand captures the two parts of a fix that ends with a command of certbook.
-var proseAndCommand = lazy.Regexp(`(?s)^(.*?:) ((?:sudo )?certbook .*)`)
+var proseAndCommand = lazy.Regexp(`(?s)^(.*?:) (` + typedProgram + ` .*)`)
 
 // unbroken matches a quoted command or a word.
 var unbroken = lazy.Regexp(`\(?'[^'\s][^'\n]*'\S*|\S+`)

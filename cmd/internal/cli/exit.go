@@ -144,7 +144,7 @@ func wrapNextSteps(lines []string, width int) []string {
 	return lines
 }
 
-var endsWithCommand = lazy.Regexp(`^[^:]*: (sudo )?certbook `)
+var endsWithCommand = lazy.Regexp(`^[^:]*: (sudo )?(\S*bin/|\./)?certbook `)
 
 // isCobraUsage reports whether err is one of cobra's own errors about arguments.
 func isCobraUsage(err error) bool {

@@ -51,7 +51,7 @@ func glanceHere(ctx context.Context, std streams) error {
 			return fmt.Errorf("cannot examine this machine: %w", err)
 		}
 		master.Root = true
-		master.Sudo = advice.Program() != "certbook"
+		master.Sudo = advice.Program() == advice.ProgramWithSudo()
 		master.Due = slices.ContainsFunc(master.Found.Route(), func(s advice.Step) bool { return s.Advice.Runs(advice.Renew, advice.Recover) })
 	}
 	master.Text(std.out, std.style(std.out, false), inventory)
@@ -68,7 +68,7 @@ func glanceElsewhere(ctx context.Context, std streams, h engine.Probe, inventory
 	text := style.Say("This machine is a worker of a kubeadm cluster. A master signs its certificates, so a repair starts from a master.")
 	fmt.Fprintln(std.out, display.Wrap(text, style.Width, 0))
 	if !isRoot {
-		fmt.Fprintf(std.out, "\n%s sudo certbook   # %s\n", style.Say("next:"), style.Text(display.Message("changes nothing")))
+		fmt.Fprintf(std.out, "\n%s %s   # %s\n", style.Say("next:"), advice.ProgramWithSudo(), style.Text(display.Message("changes nothing")))
 		return nil
 	}
 	found, err := checkHere(ctx, std)
