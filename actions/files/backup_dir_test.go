@@ -147,7 +147,7 @@ func TestBackupDirGrowingFile(t *testing.T) {
 	kubernetes(t, at)
 	nodetest.Put(t, at("/etc/kubernetes/tmp/kubeadm-backup-etcd/db"), "large", 0o600)
 	nodetest.Put(t, at("/etc/kubernetes/audit/audit.log"), "1\n", 0o600)
-	nodetest.Program(t, at, "cp", `"$real" "$@" && echo 2 >>`+at("/etc/kubernetes/audit/audit.log"))
+	nodetest.Program(t, at, "cp", `"$real" "$@" && [ "$1" != --version ] && echo 2 >>`+at("/etc/kubernetes/audit/audit.log"))
 	a := backup()
 	a.LeaveOut = []string{"tmp"}
 	require.NoError(t, a.Validate())
@@ -163,7 +163,7 @@ func TestBackupDirGrowingFile(t *testing.T) {
 	require.Regexp(t, `^1\n(2\n)+$`, nodetest.Text(t, at("/etc/kubernetes/audit/audit.log")))
 	require.Equal(t, "large", nodetest.Text(t, at("/etc/kubernetes/tmp/kubeadm-backup-etcd/db")))
 
-	nodetest.Program(t, at, "cp", `"$real" "$@" && echo new >`+at("/etc/kubernetes/admin.conf"))
+	nodetest.Program(t, at, "cp", `"$real" "$@" && [ "$1" != --version ] && echo new >`+at("/etc/kubernetes/admin.conf"))
 	b := backup()
 	b.Run = "20260103T030405Z-aa"
 	require.ErrorContains(t, b.Apply(t.Context(), h), "admin.conf was changed while it was copied")

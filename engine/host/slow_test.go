@@ -137,7 +137,7 @@ func TestHangingCommand(t *testing.T) {
 // directory next to the file with mode 0700 and an unpredictable name that the kubelet
 // ignores.
 func TestTemporaryFiles(t *testing.T) {
-	h, root := tampered(t, "sync", `for f do [ "$f" = -- ] || [ -d "$f" ] || echo "$(stat -c '%n %a' -- "$f") $(stat -c %a -- "${f%/*}")" >>"$CERTBOOK_ROOT/seen"; done; exec /usr/bin/sync "$@"`)
+	h, root := tampered(t, "sync", `for f do [ "${f#-}" != "$f" ] || [ -d "$f" ] || echo "$(stat -c '%n %a' -- "$f") $(stat -c %a -- "${f%/*}")" >>"$CERTBOOK_ROOT/seen"; done; exec /usr/bin/sync "$@"`)
 	require.NoError(t, os.Mkdir(root+"/etc", 0o777))
 	require.NoError(t, os.WriteFile(root+"/src", []byte("x"), 0o644))
 	for _, name := range []string{"/etc/a", "/etc/b"} {

@@ -4,14 +4,20 @@
 package script
 
 import (
+	"embed"
 	"io/fs"
 	"strings"
 )
 
+// shared has the functions that the scripts of several packages need.
+//
+//go:embed scripts
+var shared embed.FS
+
 // Read returns the text of scripts/name. It removes empty lines and comment lines, even
 // within a string, and replaces ". ./OTHER.sh" by the content of that file. If a script
 // is missing, it returns one that fails with a message; TestEmbeddedScripts detects
-// this.
+// this. A script can also include one from engine/script/scripts, by its relative path.
 func Read(files fs.FS, name string) string {
 	data, err := fs.ReadFile(files, "scripts/"+name)
 	if err != nil {
@@ -22,6 +28,10 @@ func Read(files fs.FS, name string) string {
 		word := strings.TrimSpace(line)
 		if other, ok := strings.CutPrefix(word, ". ./"); ok {
 			b.WriteString(Read(files, other))
+			continue
+		}
+		if _, other, ok := strings.Cut(word, "/script/scripts/"); ok && strings.HasPrefix(word, ". ../") {
+			b.WriteString(Read(shared, other))
 			continue
 		}
 		if word != "" && word[0] != '#' {

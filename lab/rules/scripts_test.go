@@ -69,13 +69,13 @@ func TestEmbeddedScripts(t *testing.T) {
 	files := scriptFiles(t, "engine", "actions", "cmd", "lab")
 	for file, text := range files {
 		for _, m := range sourced.FindAllStringSubmatch(text, -1) {
-			used[path.Dir(file)+"/"+m[1]] = true
+			used[path.Join(path.Dir(file), m[1])] = true
 		}
 	}
 	require.ElementsMatch(t, slices.Collect(maps.Keys(files)), slices.Collect(maps.Keys(used)))
 }
 
-var sourced = regexp.MustCompile(`(?m)^\s*\. \./(\S+)$`)
+var sourced = regexp.MustCompile(`(?m)^\s*\. (\.\.?/\S+)$`)
 
 // hostScripts returns the shell scripts and AWK programs that run on hosts.
 func hostScripts(t *testing.T) map[string]string {

@@ -49,6 +49,17 @@ func TestShellScriptsSuitOldHosts(t *testing.T) {
 	}
 }
 
+// TestShellScriptsUseFlush refuses "sync FILE", with which the Rust coreutils write out all file systems.
+func TestShellScriptsUseFlush(t *testing.T) {
+	const flush = "engine/script/scripts/flush.sh"
+	syncsFile := regexp.MustCompile(`\bsync (-- |["$/]).*`)
+	for file, text := range hostScripts(t) {
+		if file != flush {
+			require.Empty(t, syncsFile.FindString(text), "%s: use the function in %s", file, flush)
+		}
+	}
+}
+
 // TestShellScriptsEchoNoValue keeps echo away from values: a shell's own may make
 // lines and other characters of what stands behind a backslash there.
 func TestShellScriptsEchoNoValue(t *testing.T) {

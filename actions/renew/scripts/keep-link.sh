@@ -3,6 +3,7 @@
 #
 #	keep-link.sh LINK COPY LIST NAME
 set -eu
+. ../../../engine/script/scripts/copy-entry.sh
 umask 077
 mkdir -p -- "$(dirname -- "$2")" "$(dirname -- "$3")"
 list=$3 name=$4
@@ -10,7 +11,7 @@ note() { printf '%s\t%s\tlink\t%s\n' "$(date +%s%N)" "$1" "$name" >>"$list"; }
 if [ ! -L "$1" ] && [ ! -e "$1" ]; then
 	note -
 elif [ ! -L "$2" ] && [ ! -e "$2" ]; then
-	cp -aT -- "$1" "$2"
+	copy_entry "$1" "$2"
 	if [ -L "$1" ]; then note link; else
 		sum=$(sha256sum <"$1")
 		note "${sum%% *}"

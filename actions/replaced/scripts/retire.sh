@@ -4,15 +4,17 @@
 #
 #	retire.sh LIST [FILE COPY NAME]...
 set -eu
+. ../../../engine/script/scripts/copy-entry.sh
+. ../../../engine/script/scripts/flush.sh
 umask 077
 list=$1 now=$(date +%s%N)
 shift
 mkdir -p -- "$(dirname -- "$list")"
 while [ $# -gt 0 ]; do
 	mkdir -p -- "$(dirname -- "$2")"
-	[ -e "$2" ] || [ -L "$2" ] || cp -aT -- "$1" "$2"
+	[ -e "$2" ] || [ -L "$2" ] || copy_entry "$1" "$2"
 	if [ -L "$1" ]; then sum='link'; else sum=$(sha256sum <"$1"); fi
 	printf '%s\t%s\t*\t%s\n' "$now" "${sum%% *}" "$3" >>"$list"
-	sync -- "$2" "$list" 2>/dev/null || sync
+	flush "$2" "$list"
 	shift 3
 done

@@ -6,6 +6,7 @@
 #
 # A hash is "-" if there is no such version.
 set -eu
+. ../../script/scripts/flush.sh
 . ./record.sh
 umask 077
 save=$1 name=$2 user=$3 old=$4 new=$5 size=$6 mode=$7 owner=$8 new_mode=$9
@@ -20,9 +21,9 @@ if [ "$old" != - ] && [ ! -e "$kept" ]; then
 	}
 	chown -- "$owner" "$kept.certbook-new"
 	chmod -- "$mode" "$kept.certbook-new"
-	sync -- "$kept.certbook-new" 2>/dev/null || sync
+	flush "$kept.certbook-new"
 	mv -T -- "$kept.certbook-new" "$kept"
 fi
 printf '%s\t%s\t%s\t%s\t%s\n' "$(date +%s%N)" "$old" "$new" "$user" "$name" >>"$save/.certbook-files"
 [ "$new" = - ] || printf 'now %s\n' "$new_mode" >>"$save/.certbook-files"
-sync -- "$save/.certbook-files" 2>/dev/null || sync
+flush "$save/.certbook-files"

@@ -3,6 +3,8 @@
 #
 #	remove.sh FILE KEPT LIST NAME
 set -eu
+. ../../script/scripts/copy-entry.sh
+. ../../script/scripts/flush.sh
 . ./record.sh
 umask 077
 [ -e "$1" ] || [ -L "$1" ] || exit 0
@@ -11,9 +13,9 @@ if [ -n "$2" ]; then
 	make_record "${3%/*}"
 	real_path "$1"
 	old_details "$(stat -c "$attributes" -- "$1")"
-	[ -e "$2" ] || [ -L "$2" ] || cp -aT -- "$1" "$2"
+	[ -e "$2" ] || [ -L "$2" ] || copy_entry "$1" "$2"
 	if [ -L "$1" ]; then sum='link'; else sum=$(sha256sum <"$1"); fi
 	printf '%s\t%s\t-\t%s\nat %s\n%s' "$(date +%s%N)" "${sum%% *}" "$4" "$real" "$details" >>"$3"
-	sync -- "$2" "$3" 2>/dev/null || sync
+	flush "$2" "$3"
 fi
 rm -f -- "$1"

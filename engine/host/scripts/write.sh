@@ -21,6 +21,7 @@
 # the new one is not accessible to its group.
 # shellcheck disable=SC2086 # lists are split at newlines (IFS)
 set -eu
+. ../../script/scripts/flush.sh
 . ./record.sh
 mode=$1 owner=$2 save=$3 size=$4 hash=$5
 shift 5
@@ -37,7 +38,6 @@ die() {
 	printf '%s\n' "${many:+$name: }$1" >&2
 	exit 1
 }
-flush() { sync -- "$@" 2>/dev/null || sync; }
 aside= # directories to remove at the end
 clean() {
 	IFS=$nl

@@ -9,6 +9,16 @@
     with: {src: /srv/app, dest: /var/backups/mine, keep: 1}
     repeats: true
     judge: test "$(cat var/backups/mine/*/srv@app/file)" = two
+- name: links and directories keep their modes and owners
+  full: true
+  given: |
+    put srv/key secret; put srv/app/tree/a/file a; put srv/app/tree/b/file b; chmod 640 srv/key
+    ln -s "$PWD/srv/key" srv/app/link; ln -s a srv/app/tree/link
+    cd srv/app/tree; chown -h 5:6 a b link; chmod 2775 a b
+  with: {src: /srv/app, dest: /var/backups, run: a}
+  judge: |
+    stat_is %a srv/key 640
+    cd var/backups/a/srv@app/tree; stat_is %a,%u a 2775,5; stat_is %a,%u b 2775,5; test "$(stat -c %u link)" = 5
 - name: a fixed name
   given: put srv/app/file old
   with: {src: /srv/app, dest: /var/backups/mine, run: before}

@@ -6,6 +6,14 @@
     cd srv/app; rm absent; put different damaged; chmod 600 mode; ln -sf mode link; put added new
   with: {src: /var/backups/a/srv@app, dest: /srv/app}
   judge: cd srv/app; has absent saved; has different saved; stat_is %a mode 644; test "$(readlink link)" = equal; has added new
+- name: links to a directory and to a key
+  given: |
+    put srv/key secret; chmod 640 srv/key; put srv/v1/file a; put srv/v2/file b; put var/backups/a/srv@app/file saved; mkdir srv/app
+    ln -s "$PWD/srv/v1" var/backups/a/srv@app/current; ln -s "$PWD/srv/v2" srv/app/current
+    ln -s "$PWD/srv/key" var/backups/a/srv@app/key
+  with: {src: /var/backups/a/srv@app, dest: /srv/app}
+  judge: has srv/app/current/file a; stat_is %a srv/app/key 640; stat_is %a srv/v1 755
+  undone: has srv/app/current/file b; stat_is %a srv/key 640; stat_is %a srv/v2 755
 - name: a directory that is gone
   given: put var/backups/a/srv@app/sub/file saved
   with: {src: /var/backups/a/srv@app, dest: /srv/new/app}

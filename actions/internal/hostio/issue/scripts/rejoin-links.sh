@@ -4,6 +4,7 @@
 #
 #	rejoin-links.sh FILE...
 set -eu
+. ../../../../../engine/script/scripts/flush.sh
 for file; do
 	file=$(readlink -f -- "$file")
 	held=${file%/*}/.certbook.hardlinked.${file##*/}.certbook-new
@@ -13,7 +14,7 @@ for file; do
 		cat -- "$file" >"$held"
 		[ "$(stat -c %u:%g -- "$file")" = "$(stat -c %u:%g -- "$held")" ] || chown --reference="$file" -- "$held"
 		chmod --reference="$file" -- "$held"
-		sync -- "$held" 2>/dev/null || sync
+		flush "$held"
 		mv -f -- "$held" "$file"
 	fi
 	rm -f -- "$held"

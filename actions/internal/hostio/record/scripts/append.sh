@@ -5,6 +5,7 @@
 #
 # Each line that begins with a tab gets a time of its own in front of that.
 set -eu
+. ../../../../../engine/script/scripts/flush.sh
 umask 077
 mkdir -p -- "$1"
 : >"${1%/*}/.certbook-backup"
@@ -17,4 +18,4 @@ while IFS= read -r line; do
 	esac
 	printf '%s\n' "$line"
 done >>"$1/$2"
-sync -- "$1/$2" "$1" 2>/dev/null || sync
+flush "$1/$2" "$1"

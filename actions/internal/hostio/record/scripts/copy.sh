@@ -3,14 +3,17 @@
 #
 #	copy.sh [ORIGINAL COPY]...
 set -eu
+. ../../../../../engine/script/scripts/copy-entry.sh
+. ../../../../../engine/script/scripts/flush.sh
 umask 077
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
 while [ $# -gt 0 ]; do
 	if exists "$1" && ! exists "$2"; then
 		part=${2%/*}/.certbook-part
 		[ -d "${2%/*}" ] || mkdir -p -- "${2%/*}"
-		cp -aT --remove-destination -- "$1" "$part"
-		if [ -f "$part" ] && [ ! -L "$part" ]; then sync -- "$part" 2>/dev/null || sync; fi
+		if exists "$part"; then rm -f -- "$part"; fi
+		copy_entry "$1" "$part"
+		if [ -f "$part" ] && [ ! -L "$part" ]; then flush "$part"; fi
 		mv -T -- "$part" "$2"
 	fi
 	shift 2

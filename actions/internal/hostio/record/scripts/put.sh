@@ -4,6 +4,8 @@
 #
 #	put.sh PATH KIND MODE OWNER SOURCE
 set -eu
+. ../../../../../engine/script/scripts/copy-entry.sh
+. ../../../../../engine/script/scripts/flush.sh
 umask 077
 path=$1 kind=$2 mode=$3 owner=$4 source=$5
 is_directory() { [ -d "$path" ] && [ ! -L "$path" ]; }
@@ -28,10 +30,14 @@ if [ -z "$kind" ]; then
 fi
 stage=$(mktemp -d -- "${path%/*}/.certbook.XXXXXXXXXX")
 trap 'rm -rf -- "$stage"' EXIT
-cp -aT -- "$source" "$stage/new"
+copy_entry "$source" "$stage/new"
 set_attributes "$stage/new"
 if [ "$kind" = f ]; then
 	touch -- "$stage/new"
-	sync -- "$stage/new" 2>/dev/null || sync
+	flush "$stage/new"
+fi
+if [ -d "$path" ] || [ -d "$stage/new" ]; then
+	mv -fT -- "$stage/new" "$path" 2>/dev/null && exit
+	rm -f -- "$path" # The mv of the Rust coreutils mistakes a link to a directory for a directory.
 fi
 mv -fT -- "$stage/new" "$path"
