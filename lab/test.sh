@@ -10,6 +10,7 @@ set -euf
 cd "$(dirname "$0")/.."
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/certbook
 status=0
 race=
 tally_flags=
@@ -30,7 +31,7 @@ go_test() {
 }
 
 set_up() {
-	tools=${XDG_CACHE_HOME:-$HOME/.cache}/certbook/tools
+	tools=$cache/tools
 	PATH=$PATH:$tools:$tools/node_modules/.bin
 	sh lab/test-setup.sh "$tools" $short
 	if [ -z "$short" ] && command -v gcc >/dev/null 2>&1; then
@@ -110,6 +111,20 @@ run_selected() {
 	done)"
 }
 
+# run_on_debian13 runs the tests that depend most on a host's programs with OpenSSH 10, sudo-rs and the Rust coreutils.
+run_on_debian13() {
+	if ! system=$(sh lab/debian13/install.sh "$cache/debian13"); then
+		status=1
+		return
+	fi
+	set -- -tags full -exec "sh '$PWD/lab/debian13/enter.sh' '$system'"
+	go_test ./lab/debian13 "$@"
+	# sudo-rs and the Rust printf refuse an argument that is not UTF-8.
+	go_test ./engine/host "$@" -run '^Test(Local|SSH|Write|Install|ManyThroughABastion)' -skip '/^an_argument_that_is_not_UTF-8$'
+	go_test ./actions/internal/hostio/record "$@" -skip '^FuzzTree$' # The Rust sha256sum garbles a name that is not UTF-8.
+	go_test ./cmd/acceptance/contract "$@" -skip '^TestAgainstAnsible$'
+}
+
 parts() {
 	printf '%s\n' quick packages
 	awk '/^[a-z]/ && !seen[$1]++ { print $1 }' lab/test-parts.txt
@@ -119,6 +134,7 @@ parts() {
 run_part() {
 	case $1 in
 	quick) run_quick ;;
+	debian-13) run_on_debian13 ;;
 	compat-*) go_test ./lab/compat -tags compat -parallel 6 -release "${1#compat-}" ;;
 	*)
 		all=$(sh lab/test-list.sh)

@@ -27,6 +27,7 @@ func Run(t *testing.T, start func(t *testing.T) (engine.Machine, string)) {
 		{"output and status", testOutput},
 		{"command not found", testNotFound},
 		{"arguments arrive as they are", testArguments},
+		{"an argument that is not UTF-8", testBinaryArgument},
 		{"environment", testEnv},
 		{"standard input", testStdin},
 		{"output to a file", testStdoutFile},
@@ -148,9 +149,13 @@ func testNotFound(t *testing.T, s *suite) {
 }
 
 func testArguments(t *testing.T, s *suite) {
-	words := []string{"", " ", "a b", "it's", `"`, "$HOME", "`id`", "$(id)", "*", "~", "\\", "\\n", "a\nb", "--", "-n", ";", "&", "|", "!", "#", "ä€", "\xff", "'\"'\"'", "%s", "\t"}
+	words := []string{"", " ", "a b", "it's", `"`, "$HOME", "`id`", "$(id)", "*", "~", "\\", "\\n", "a\nb", "--", "-n", ";", "&", "|", "!", "#", "ä€", "'\"'\"'", "%s", "\t"}
 	got := s.run(t, append([]string{"printf", `<%s>\n`}, words...)...)
 	require.Equal(t, "<"+strings.Join(words, ">\n<")+">\n", got)
+}
+
+func testBinaryArgument(t *testing.T, s *suite) {
+	require.Equal(t, "<\xff>\n", s.run(t, "printf", `<%s>\n`, "\xff"))
 }
 
 func testEnv(t *testing.T, s *suite) {

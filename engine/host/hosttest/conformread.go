@@ -74,7 +74,7 @@ func testExact(t *testing.T, s *suite) {
 func testFacts(t *testing.T, s *suite) {
 	name := s.put(t, "file", "data")
 	s.run(t, "chmod", "640", s.h.Path(name))
-	s.run(t, "touch", "-d", "@1700000000.123456789", s.h.Path(name))
+	s.run(t, "touch", "-d", "2023-11-14T22:13:20.123456789Z", s.h.Path(name))
 	f := s.one(t, name)
 	require.EqualValues(t, 0o640, f.Mode)
 	require.EqualValues(t, 4, f.Size)

@@ -132,7 +132,7 @@ func testSave(t *testing.T, s *suite) {
 	s.run(t, "mkdir", "-p", s.h.Path(s.at("sub dir")))
 	name := s.put(t, "sub dir/f", "first")
 	s.run(t, "chmod", "640", s.h.Path(name))
-	s.run(t, "touch", "-d", "@1600000000.5", s.h.Path(name))
+	s.run(t, "touch", "-d", "2020-09-13T12:26:40.5Z", s.h.Path(name))
 	save := s.at("saved/run 1")
 	opt := engine.FileOptions{Save: save}
 	for _, data := range []string{"second", "third"} {

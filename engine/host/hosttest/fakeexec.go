@@ -175,6 +175,8 @@ func (f *Fake) change(name string, args []string) engine.Output {
 			n, _ := strconv.ParseInt(sec, 10, 64)
 			ns, _ := strconv.ParseInt((frac + "000000000")[:9], 10, 64)
 			file.ModTime = time.Unix(n, ns).UTC()
+		} else if date, err := time.Parse("-d "+time.RFC3339, strings.Join(args[:len(args)-1], " ")); err == nil {
+			file.ModTime = date
 		}
 		if !ok {
 			file.Mode = 0o644
