@@ -16,7 +16,7 @@ BEGIN {
 		print "F " file
 		if (kind !~ /[rdop]/) { print "E " kind; continue }
 		n++
-		print "S " st[n]
+		print "S " with_fractions(st[n])
 		print "T " rp[n]
 		split(st[n], f, " ")
 		if (kind != "r") { print "E " kind; continue }
@@ -27,6 +27,13 @@ BEGIN {
 	}
 	print "Z"
 	exit
+}
+# stat has printed both times in seconds, and then as dates. Their fractions come from the dates, because
+# the Rust coreutils round or drop those of %.9Y and %.9Z.
+function with_fractions(line,   word, part) {
+	if (split(line, part, "[.]") != 3) return line
+	split(line, word, " ")
+	return word[1] " " word[2] " " word[3] " " word[4] " " word[5] "." substr(part[2], 1, 9) " " word[6] "." substr(part[3], 1, 9)
 }
 function cat(file, most,   line, rc, size) {
 	pem = 0; drop = -1; pend = 0; quo = ""; red = work = refused = size = 0

@@ -57,7 +57,7 @@ fi
 set -- $real
 stats= paths=
 if [ $# -gt 0 ]; then
-	stats=$(stat -L -c '%f %u %g %s %.9Y %.9Z' -- "$@" 2>/dev/null)
+	stats=$(stat -L -c '%f %u %g %s %Y %Z %y %z' -- "$@" 2>/dev/null)
 	paths=$(readlink -f -- "$@" 2>/dev/null)
 	if [ -z "$paths" ]; then # busybox's readlink only accepts one name
 		paths=$(for f; do readlink -f -- "$f"; done 2>/dev/null)
