@@ -20,11 +20,31 @@ import (
 
 // This file designs a certificate without an old one, from the sources in sources.go.
 
-// defaultsWarning stands for all guesses that are Kubernetes' defaults, and that no source contradicts. It names no
-// file, so that a run has it once.
-func defaultsWarning() string {
-	return display.Message("lost files get Kubernetes' default subjects and names, and the cluster's usual server; " +
-		"the old ones may have had others, so repeat any change that you had made to them")
+// defaultsWarning stands for all guesses that are Kubernetes' defaults, and that no source contradicts.
+func defaultsWarning(files ...string) string {
+	var names []string
+	for _, file := range files {
+		names = append(names, strings.TrimPrefix(file, kube.ConfigDir+"/"))
+	}
+	return display.Message("lost files get Kubernetes' default subjects and names, and the cluster's usual server: %s; "+
+		"the old ones may have had others, so repeat any change that you had made to them", strings.Join(names, ", "))
+}
+
+// joinDefaultsWarnings gives all targets that get defaults one warning with all their files, so that it is printed once.
+func joinDefaultsWarnings(targets []target) {
+	var files []string
+	for _, t := range targets {
+		if slices.Contains(t.warnings, defaultsWarning(t.Path)) {
+			files = append(files, t.Path)
+		}
+	}
+	for _, t := range targets {
+		for i, warning := range t.warnings {
+			if warning == defaultsWarning(t.Path) {
+				t.warnings[i] = defaultsWarning(files...)
+			}
+		}
+	}
 }
 
 // predecessor is the best account of a lost certificate. Its Chain is nil if there is none.
@@ -144,7 +164,7 @@ func (t *target) chooseNames(ctx context.Context, facts hostFacts, earlier prede
 	if doubtful := without(slices.Concat(likely, without(sans.Of(earlier.older), likely)), names); len(doubtful) > 0 {
 		text = display.Message("%s, such as %s", text, strings.Join(doubtful, ", "))
 	} else if isUsual && t.Name != sans.Certificate { // Many sites give the API server more names, but few do that for etcd.
-		return defaultsWarning()
+		return defaultsWarning(t.Path)
 	}
 	if facts.layout.EtcdOnly { // The playbook for such a host cannot add names.
 		return text
@@ -210,7 +230,7 @@ func (t *target) chooseSubject(usual pkix.Name, earlier predecessor, others []co
 		return nil
 	}
 	if chosen == usual.String() {
-		return []string{defaultsWarning()}
+		return []string{defaultsWarning(t.Path)}
 	}
 	return []string{display.Message("%s gets the subject %q; the lost one may have had another", t.Path, chosen)}
 }

@@ -200,7 +200,7 @@ func TestRightsAreNeverGuessedUpward(t *testing.T) {
 		require.Equal(t, subjects[want].String(), successor.want.Subject.String(), i)
 		require.Len(t, warnings, 1, i)
 		isUndisputed := want == earlier && want == other
-		require.Equal(t, isUndisputed && want == usual, warnings[0] == defaultsWarning(), i)
+		require.Equal(t, isUndisputed && want == usual, warnings[0] == defaultsWarning(successor.Path), i)
 		require.Equal(t, isUndisputed && want != usual, strings.HasSuffix(warnings[0], "may have had another"), i)
 	}
 }
@@ -252,7 +252,7 @@ func TestLostAdminConfGetsItsLoadBalancerBack(t *testing.T) {
 			want = "https://" + ownAddress + ":6443"
 		}
 		require.Equal(t, want, chosen.server, source)
-		require.Equal(t, []string{defaultsWarning()}, chosen.warnings, source)
+		require.Equal(t, []string{defaultsWarning(admin)}, chosen.warnings, source)
 	}
 }
 

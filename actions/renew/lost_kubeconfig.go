@@ -87,7 +87,7 @@ func (facts hostFacts) findCluster(ctx context.Context, file string, ca []*x509.
 	switch {
 	case own.server != "", hasGoodSource && !isContradicted:
 	case !isContradicted && !hasNoDefault:
-		chosen.warnings = []string{defaultsWarning()}
+		chosen.warnings = []string{defaultsWarning(file)}
 	default:
 		change := engine.Command{Argv: []string{"kubectl", "--kubeconfig", file, "config", "set-cluster", "kubernetes", "--server", "URL"}}
 		chosen.warnings = []string{display.Message("%s gets the server %s and trusts %s; the lost one may have had others; to change the server: %s",

@@ -256,7 +256,6 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, facts hostFact
 	for i := range a.targets {
 		t := &a.targets[i]
 		t.warnings = append(t.warnings, t.design(ctx, facts, found)...)
-		warnings = append(warnings, t.warnings...)
 		if obstacle := t.obstacle(facts.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
 			problems = append(problems, t.Name+": "+obstacle)
 		}
@@ -269,6 +268,10 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, facts hostFact
 	}
 	if len(problems) > 0 {
 		return nil, errors.New(strings.Join(problems, "; "))
+	}
+	joinDefaultsWarnings(a.targets)
+	for _, t := range a.targets {
+		warnings = append(warnings, t.warnings...)
 	}
 	a.version = facts.version
 	a.warnings = slices.Clone(warnings)

@@ -212,7 +212,7 @@ func (s *site) roundTrip(file string) {
 			"issuer": "gets the cluster's CA", "DNS": "and the names", "IP Address": "and the names", "server": "gets the server", "subject": "subject",
 		}[kind]
 		require.NotEmpty(s, warning, "%s must not change", trait)
-		require.Regexp(s, regexp.QuoteMeta(onHost)+" [^;]*"+warning+"|lost files get Kubernetes' default", announced, "%s has changed without a word", trait)
+		require.Regexp(s, regexp.QuoteMeta(onHost)+" [^;]*"+warning+"|lost files get Kubernetes' default[^;]*"+regexp.QuoteMeta(onHost), announced, "%s has changed without a word", trait)
 		if kind == "issuer" {
 			continue
 		}
