@@ -17,6 +17,7 @@ type Finding struct {
 	Subject string `json:"subject,omitempty" doc:"the nodes, certificates or other things that have the problem, separated by a comma and a space"`
 
 	Renewal bool `json:"renewal,omitempty" doc:"whether 'certbook run' fixes it, too"`
+	Warning bool `json:"warning,omitempty" doc:"whether it is only a warning, which changes no exit code; this follows from its code"`
 
 	Advice    advice.Advice `json:"advice,omitzero" doc:"the parts of cure, if it has a command of certbook"`
 	Own       advice.Advice `json:"own_advice,omitzero" doc:"the command that fixes this problem alone, if the state of the cluster calls for other advice"`
@@ -25,6 +26,16 @@ type Finding struct {
 	Urgent    bool          `json:"urgent,omitempty" doc:"whether a certificate will expire unless a person acts; an unattended run then ends with exit code 4"`
 	Path      string        `json:"path,omitempty" doc:"the file, if the problem is a certificate that is damaged"`
 	Component string        `json:"component,omitempty" doc:"the component, if the problem is that it uses an old certificate"`
+}
+
+// Problems returns the findings that need attention, which are all but the warnings.
+func Problems(findings []Finding) []Finding {
+	return slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return f.Warning })
+}
+
+// Warnings returns the findings that [Problems] leaves out.
+func Warnings(findings []Finding) []Finding {
+	return slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return !f.Warning })
 }
 
 // NewFinding returns a finding whose fix is some advice.

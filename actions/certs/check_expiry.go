@@ -127,6 +127,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 
 	out := a.summarize(layout, slices.Concat(found, host.inMemory), now)
 	for _, f := range unmanaged { // They are listed, but not counted, because no run renews them.
+		f.Unused = isAbandoned(layout, f, now)
 		out.Certificates = append(out.Certificates, describeCertificate(f, f.State(now, before), now))
 	}
 	out.Node = short(layout.Node.Name)

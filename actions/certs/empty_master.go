@@ -19,7 +19,7 @@ func reportEmptyMasters(rep *engine.Report) {
 	for _, name := range mastersOf(rep) {
 		steps := sumUpSteps(rep.Steps[name])
 		// If the kubelet's own directory is left, the host has the findings of a worker that has lost its files.
-		hasNoOtherExplanation := steps.expiry.looksLikeWorker() || len(rep.Hosts[name].Findings) == 0
+		hasNoOtherExplanation := steps.expiry.looksLikeWorker() || len(engine.Problems(rep.Hosts[name].Findings)) == 0
 		switch {
 		case steps.expiry.hasNoCertificate() && len(steps.proofs.Uses) == 0 && hasNoOtherExplanation:
 			empty = append(empty, name)

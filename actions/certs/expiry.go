@@ -52,7 +52,7 @@ type Expiry struct {
 type Certificate struct {
 	Name      string `expr:"name" doc:"kubeadm's name, or kubelet-client, kubelet-server, ca, etcd-ca, front-proxy-ca, FILE/ca, COMPONENT (in memory); the path if kubeadm does not know the certificate" json:"name"`
 	Path      string `expr:"path" doc:"the file; empty for an in-memory certificate" json:"path"`
-	State     string `expr:"state" doc:"ok, due, expired, not-yet-valid, missing, unreadable, broken (see fault), or unused (another one is used instead)" json:"state"`
+	State     string `expr:"state" doc:"ok, due, expired, not-yet-valid, missing, unreadable, broken (see fault), or unused (no component reads it)" json:"state"`
 	Reason    string `expr:"reason" doc:"why it is missing, unreadable or broken" json:"reason,omitempty"`
 	Fault     string `expr:"fault" doc:"other-signer: not signed by its CA; other-address: it lacks a SAN that clients use; other-key: its private key is missing or does not match; other-ca: a foreign or outdated copy of the CA; not-accepted: its peer refuses its usages, key, signature algorithm or extensions; other-subject: its common name or groups do not match its role; forbidden-by-ca: it violates a CA constraint" json:"fault,omitempty"`
 	Due       bool   `expr:"due" doc:"whether it is due, regardless of state" json:"due,omitempty"`

@@ -247,9 +247,23 @@ func (a *CheckExpiry) unmanagedFindings(layout kube.Layout, unmanaged []kube.Fou
 		if layout.EtcdDir().Has(f.Path) {
 			fix = advice.Run(advice.SystemdEtcd)
 		}
-		findings = append(findings, engine.Finding{Code: codes.CertificateUnmanaged, Subject: f.Name, What: what}.With(fix))
+		code := codes.CertificateUnmanaged
+		if isAbandoned(layout, f, now) {
+			code = codes.CertificateAbandoned
+		}
+		findings = append(findings, engine.Finding{Code: code, Subject: f.Name, What: what}.With(fix))
 	}
 	return findings
+}
+
+// abandonedAfter is how long an expired certificate may still have a user that Certbook cannot see, such as a backup job.
+const abandonedAfter = 30 * day
+
+// isAbandoned reports whether a certificate that kubeadm does not manage expired long ago, and has no known reader.
+func isAbandoned(layout kube.Layout, f kube.Found, now time.Time) bool {
+	_, end := f.Validity()
+	hasReader := f.UsedAs != "" || layout.EtcdDir().Has(f.Path)
+	return !hasReader && now.Sub(end) > abandonedAfter
 }
 
 // settingFindings reports what is wrong with the configuration of the host, and with the groups of its certificates.

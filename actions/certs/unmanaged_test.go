@@ -91,3 +91,29 @@ func TestVerifyUnmanagedCerts(t *testing.T) {
 	_, err = verify().Check(t.Context(), n)
 	require.ErrorContains(t, err, "kube-apiserver: /etc/kubernetes/pki/apiserver.crt: no such file")
 }
+
+func TestOnlyALongExpiredCertificateWithoutAReaderIsAbandoned(t *testing.T) {
+	const file = "/etc/kubernetes/pki/extra.crt"
+	for _, c := range []struct {
+		daysLeft time.Duration
+		isServed bool
+		want     string
+	}{
+		{-31, false, "certificate-abandoned"},
+		{-31, true, "certificate-unmanaged"},
+		{-29, false, "certificate-unmanaged"},
+		{10, false, "certificate-unmanaged"},
+	} {
+		n, ca := nodetest.Serving(t)
+		now, err := n.Now(t.Context())
+		require.NoError(t, err)
+		n.Put(file, nodetest.Issue(t, &ca, "extra", now.Add(-400*day), now.Add(c.daysLeft*day)).CertPEM())
+		if c.isServed {
+			n.Edit(t, "kube-apiserver", "--tls-cert-file=/etc/kubernetes/pki/apiserver.crt", "--tls-cert-file="+file)
+		}
+		res, err := (&CheckExpiry{Before: schema.Duration(30 * day)}).Check(t.Context(), n)
+		require.NoError(t, err)
+		require.Len(t, res.Findings, 1, c)
+		require.Equal(t, c.want, res.Findings[0].Code, c)
+	}
+}

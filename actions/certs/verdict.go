@@ -50,14 +50,14 @@ func (c Controller) conclude(rep *engine.Report) {
 		host.Findings = c.withRestraintOnRestarts(name, host, steps.proofs)
 		warnOfAggregatedAPIs(rep.Steps[name])
 
-		isExplained := len(host.Findings) > 0 || steps.changed || host.Err != nil
+		isExplained := len(engine.Problems(host.Findings)) > 0 || steps.changed || host.Err != nil
 		if unproven := Unproven(steps.proofs.Uses); len(unproven) > 0 && !isExplained {
-			host.Findings = []engine.Finding{{
+			host.Findings = append(host.Findings, engine.Finding{
 				Code:    codes.ProcessDown,
 				Subject: unproven[len(unproven)-1].Component,
 				What:    describeUse(unproven[len(unproven)-1]),
 				Cure:    display.Message("find out why on the host: journalctl -u kubelet"),
-			}}
+			})
 		}
 	}
 	reportEmptyMasters(rep)
@@ -211,7 +211,7 @@ func (s hostSteps) correctFindings(ofSteps []engine.Finding, verdict trust.Verdi
 	}
 	s.preferRenewal(findings)
 	s.preferOtherSigner(findings, verdict)
-	return findings
+	return codes.MarkWarnings(findings)
 }
 
 // isTakenCareOf reports whether a finding needs no attention, because the plan or what follows the run fixes it.

@@ -109,10 +109,13 @@ func (c Cluster) overview() overview.Overview {
 }
 
 // attention returns what needs attention on the hosts, each finding once, with its hosts.
-func (c Cluster) attention() []problem {
+func (c Cluster) attention() []problem { return c.findings(engine.Problems) }
+
+// findings returns the findings that a filter keeps, each once, with its hosts.
+func (c Cluster) findings(filter func([]engine.Finding) []engine.Finding) []problem {
 	var list []problem
 	for _, h := range c.Hosts {
-		for _, f := range h.Findings {
+		for _, f := range filter(h.Findings) {
 			if lacksInventory := c.Inventory != "" && f.Advice.HasCommand() && f.Advice.Flags == ""; lacksInventory {
 				f = f.With(c.readerScope().Complete(f.Advice))
 			}

@@ -29,6 +29,7 @@ func (c Cluster) concluded(asFound ...string) Cluster {
 // judge returns what was found on a host, whoever has looked and with whichever threshold.
 func (c Cluster) judge(h overview.HostCheck) overview.HostCheck {
 	seen := c.observationOf(h)
+	h.Findings = codes.MarkWarnings(h.Findings) // Releases up to 0.8.0 stored all findings as problems.
 	return threshold.Judge(withoutController(h), seen.Threshold.Before, seen.At)
 }
 

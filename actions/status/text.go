@@ -209,9 +209,15 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		}
 		line(label, l.Text(strings.TrimSpace(problem)))
 	}
-	for _, p := range c.attention() {
-		line(wrong, l.Names(p.hosts, most)+": "+l.Text(p.What))
+	finding := func(label string, p problem) {
+		line(label, l.Names(p.hosts, most)+": "+l.Text(p.What))
 		fmt.Fprintf(w, "%16s%s\n", "", display.Fix(display.Line(l.Text(p.Cure)), width, 16))
+	}
+	for _, p := range c.attention() {
+		finding(wrong, p)
+	}
+	for _, p := range c.findings(engine.Warnings) {
+		finding(l.Text(display.Message("warning")), p)
 	}
 	for _, warning := range c.clusterWarnings() {
 		line(l.Text(display.Message("warning")), l.Text(warning))

@@ -40,7 +40,7 @@ func Plan(w io.Writer, rep *engine.Report, s Style) {
 		fmt.Fprintln(w)
 		writeWarnings(w, warnings, s)
 	}
-	if slices.ContainsFunc(rep.Order, func(host string) bool { return len(rep.Hosts[host].Findings) > 0 }) {
+	if len(Problems(rep)) > 0 {
 		fmt.Fprintln(w)
 	}
 	Findings(w, rep, s)

@@ -9,6 +9,7 @@ import (
 
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -196,7 +197,11 @@ func nextRun(rep *engine.Report, s Style) []Line {
 	case !knowsAll:
 		return []Line{{s.Say("next"), s.Say("when a renewal is due is unknown, because not all masters were checked")}}
 	}
-	return []Line{{s.Say("next"), s.Say("renewal is due on %s", first.UTC().Format(s.Say("2 Jan 2006")))}}
+	next := []Line{{s.Say("next"), s.Say("renewal is due on %s", first.UTC().Format(s.Say("2 Jan 2006")))}}
+	if slices.ContainsFunc(Warnings(rep), func(n Note) bool { return n.Advice.Runs(advice.Kubelets) }) {
+		next = append(next, Line{s.Say("next"), s.Say("the workers may be due now")})
+	}
+	return next
 }
 
 // firstDue returns when the first host of a report is due, or zero, and whether that time is known for all hosts.
@@ -245,19 +250,14 @@ type Note struct {
 	Hosts []string
 }
 
-// Problems returns the findings of all hosts, each once.
+// Problems returns the findings of all hosts that need attention, each once.
 func Problems(rep *engine.Report) []Note {
-	return notes(rep, func(host string) []engine.Finding { return rep.Hosts[host].Findings })
+	return notes(rep, func(host string) []engine.Finding { return engine.Problems(rep.Hosts[host].Findings) })
 }
 
 // writeWarnings writes each warning once, with the hosts that have it.
 func writeWarnings(w io.Writer, list []Note, s Style) {
-	if len(list) > 0 {
-		fmt.Fprintln(w, s.paint(yellow, s.Say("Warnings:")))
-	}
-	for _, n := range list {
-		fmt.Fprintf(w, "  %s\n", display.Wrap(s.Names(n.Hosts, mostNames)+": "+display.Line(s.Text(n.What)), s.Width, 2))
-	}
+	writeProblems(w, s.Say("Warnings:"), list, s)
 }
 
 // Warnings returns the warnings of a run and of all steps, each once. Plans, summaries, reports and messages all take
@@ -279,6 +279,9 @@ func Warnings(rep *engine.Report) []Note {
 				list = append(list, engine.Finding{What: text})
 			}
 		}
+		if h := rep.Hosts[host]; h != nil {
+			list = append(list, engine.Warnings(h.Findings)...)
+		}
 		return list
 	})
 }
@@ -286,6 +289,9 @@ func Warnings(rep *engine.Report) []Note {
 // WarningLines returns [Warnings] as texts that begin with their hosts.
 func WarningLines(rep *engine.Report) (lines []string) {
 	for _, n := range Warnings(rep) {
+		if n.Advice.HasCommand() { // Any other fix may be a long shell command, which a notification would truncate.
+			n.What = display.Message("%s; %s", n.What, n.Cure)
+		}
 		lines = append(lines, display.Message("%s: %s", display.Names(n.Hosts, mostNames), n.What))
 	}
 	return lines

@@ -19,8 +19,15 @@ func TestFindingsPage(t *testing.T) {
 	require.NoError(t, err)
 	page := `# Codes of findings
 
-A finding is a problem on a host. Its text says what is wrong and what to do, and may change between releases. Its code, in the JSON of a check or a run,
-never changes, so let your scripts and alerts use that. A finding with none of these codes has the name of the action that reported it.
+A finding is something that Certbook reports about a host, with a suggested fix. Its message may change between releases, so use its code in scripts and
+alerts. The code is in the JSON output of a check or a run. A finding with none of these codes has the name of the action that reported it.
+
+The code also determines whether a finding is a problem or a warning:
+
+- A **problem** means that something fails now or will fail on a known date, that a key may be exposed, or that Certbook could not do what you asked.
+  It changes the exit code, and the cluster needs attention in the status, the metrics, notifications and fleet reports.
+- A **warning** is advice. It is printed, and is among the findings in the JSON with the field "warning" set to true, but the cluster counts as healthy.
+  Only the codes in the last table are warnings.
 `
 	for _, decl := range source.Decls {
 		group := decl.(*ast.GenDecl)

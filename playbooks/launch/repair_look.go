@@ -138,6 +138,11 @@ func (r *repair) warnOfFindings(rep *engine.Report) {
 			r.site.warn(display.Message("%s: %s; %s", display.Names(problem.Hosts, 8), problem.What, problem.Cure))
 		}
 	}
+	for _, warning := range report.Warnings(rep) {
+		if warning.Advice.Runs(advice.Kubelets) && len(r.site.Workers()) == 0 { // Otherwise the repair checks the workers itself.
+			r.site.warn(display.Message("%s: %s; %s", display.Names(warning.Hosts, 8), warning.What, warning.Cure))
+		}
+	}
 }
 
 // withOwnFlags returns an advised run with the flags of the repair that other advice leaves out, so that the command

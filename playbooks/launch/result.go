@@ -61,7 +61,7 @@ func newResult(rep *engine.Report, origin engine.Origin) *Result {
 		r.Err = planError{rep}
 	}
 	for _, h := range rep.Hosts {
-		if len(h.Findings) > 0 {
+		if len(engine.Problems(h.Findings)) > 0 {
 			r.Attention = true
 		}
 	}

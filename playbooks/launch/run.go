@@ -149,6 +149,7 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 		if ctl.Workers || j.isCheck() {
 			j.addWorkers(ctx, rep, m, ctl.Stop)
 		}
+		j.adviser().WarnOfWorkers(rep, j.Workers())
 		nextstep.ReportMissedCleanups(rep, missed)
 		j.findOverdue(rep, m)
 		end = j.concludeRun(ctx, newResult(rep, origin), m)

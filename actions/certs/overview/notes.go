@@ -86,7 +86,7 @@ func (o Overview) withFirstStep(list []note, cure string) []note {
 // unfixed returns the findings that a run does not fix, and why certificates are broken, which their
 // state does not tell.
 func (h HostCheck) unfixed() []engine.Finding {
-	return slices.DeleteFunc(slices.Clone(h.Findings), func(f engine.Finding) bool {
+	return slices.DeleteFunc(engine.Problems(h.Findings), func(f engine.Finding) bool {
 		return f.Renewal && f.Code != codes.CertificateBroken
 	})
 }
@@ -121,7 +121,7 @@ func (o Overview) untried() (kinds []string) {
 
 // Findings writes the findings, one a line, for formats that have no place for them.
 func Findings(w io.Writer, o Overview) {
-	for _, n := range o.findings(0) {
+	for _, n := range slices.Concat(o.findings(0), o.notes(HostCheck.warningFindings)) {
 		fmt.Fprintf(w, "%s: %s\n", n.text(o), display.Line(o.Text(n.Cure)))
 	}
 }
@@ -154,7 +154,7 @@ func (o Overview) remarks(all bool) []note {
 		for _, w := range h.Warnings {
 			list = append(list, engine.Finding{What: display.Message("warning: %s", w)})
 		}
-		return append(h.clusterWarnings(), list...)
+		return slices.Concat(h.clusterWarnings(), list, h.warningFindings())
 	})
 }
 
@@ -162,6 +162,15 @@ func (o Overview) remarks(all bool) []note {
 func (h HostCheck) clusterWarnings() (list []engine.Finding) {
 	for _, w := range h.Cluster.Warnings {
 		list = append(list, engine.Finding{What: display.Message("warning: %s", w)})
+	}
+	return list
+}
+
+// warningFindings returns the findings that are only warnings, with a text that says so.
+func (h HostCheck) warningFindings() []engine.Finding {
+	list := engine.Warnings(h.Findings)
+	for i, f := range list {
+		list[i].What = display.Message("warning: %s", f.What)
 	}
 	return list
 }

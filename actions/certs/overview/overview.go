@@ -136,7 +136,7 @@ func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport)
 func (o Overview) Urgency() certs.Urgency {
 	most := certs.Fine
 	for _, h := range o.Hosts {
-		if len(h.Findings) > 0 || len(certs.Unproven(h.Uses)) > 0 {
+		if len(engine.Problems(h.Findings)) > 0 || len(certs.Unproven(h.Uses)) > 0 {
 			most = max(most, certs.Needed)
 		}
 		if h.Expiry != nil {

@@ -41,6 +41,9 @@ func Metrics(o Overview) []metrics.Family {
 		byState := map[string]int{}
 		for _, c := range h.Expiry.Certificates {
 			byState[c.State]++
+			if c.State == string(kube.Unused) { // Its dates would set off alerts, although nothing fails.
+				continue
+			}
 			labels := certificateLabels(h, c)
 			if start, err := time.Parse(time.RFC3339, c.NotBefore); err == nil {
 				before.Set(float64(start.Unix()), labels...)

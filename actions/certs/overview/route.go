@@ -29,6 +29,12 @@ func (o Overview) Diagnosed(c diagnosis.Circumstances) Overview {
 	o.Hosts = slices.Clone(o.Hosts)
 	for i, h := range o.Hosts {
 		o.Hosts[i].Findings = d.Causes[h.Host]
+		for _, warning := range engine.Warnings(h.Findings) { // The route has no step for a warning.
+			if warning.Advice.HasCommand() && !c.ScopeIsPartial {
+				warning = warning.With(c.Scope.Complete(warning.Advice))
+			}
+			o.Hosts[i].Findings = append(o.Hosts[i].Findings, warning)
+		}
 	}
 	o.route = d.Route
 	for i := range o.route {
@@ -40,7 +46,7 @@ func (o Overview) Diagnosed(c diagnosis.Circumstances) Overview {
 func (o Overview) observed() (hosts []diagnosis.Host) {
 	for _, h := range o.Hosts {
 		hosts = append(hosts, diagnosis.Host{
-			Name: h.Host, Unreachable: h.Unreachable, Expiry: h.Expiry, Uses: h.Uses, View: h.Cluster, Findings: h.Findings,
+			Name: h.Host, Unreachable: h.Unreachable, Expiry: h.Expiry, Uses: h.Uses, View: h.Cluster, Findings: engine.Problems(h.Findings),
 		})
 	}
 	return hosts

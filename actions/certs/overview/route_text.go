@@ -22,13 +22,12 @@ import (
 func RouteText(w io.Writer, o Overview, s report.Style, command Command) error {
 	var out bytes.Buffer
 	o.writeStates(&out, s, 4)
-	for _, n := range first(o.notes(HostCheck.clusterWarnings), screen) {
-		fmt.Fprintln(&out, display.Wrap(n.text(o), s.Width, 4))
-	}
+	o.writeRemarks(&out, s, first(o.notes(HostCheck.clusterWarnings), screen))
 	if o.route = o.Route(); len(o.route) > 0 {
 		o.writeCauses(&out, s, o.causesForRepair(), screen)
 		o.writeRoute(&out, s, 0, command)
-	} else {
+	} else { // Advice on hardening waits until nothing is broken.
+		o.writeRemarks(&out, s, first(o.notes(HostCheck.warningFindings), screen))
 		o.writeLeftOut(&out, s)
 	}
 	_, err := w.Write(out.Bytes())

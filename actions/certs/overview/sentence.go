@@ -94,7 +94,7 @@ func (h HostCheck) wrongSharedFiles() []engine.Finding {
 // leftOutWithFindings returns the masters that the run has left out, although they need attention.
 func (o Overview) leftOutWithFindings() (names []string) {
 	for _, h := range o.leftOutHosts() {
-		if len(h.Findings) > 0 {
+		if len(engine.Problems(h.Findings)) > 0 {
 			names = append(names, h.Host)
 		}
 	}

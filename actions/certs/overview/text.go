@@ -105,9 +105,7 @@ func (o Overview) writeAdvice(w io.Writer, s report.Style, most int, command Com
 	if len(remarks) > 0 {
 		fmt.Fprintln(w)
 	}
-	for _, n := range first(remarks, most) {
-		fmt.Fprintln(w, display.Wrap(n.text(o), s.Width, 4))
-	}
+	o.writeRemarks(w, s, first(remarks, most))
 	o.more(w, most, len(remarks)-most, "more remark")
 
 	if !o.Repair().IsZero() {
@@ -121,6 +119,16 @@ func (o Overview) writeAdvice(w io.Writer, s report.Style, most int, command Com
 	}
 	o.writeFindings(w, s, findings, most, command)
 	o.writeNext(w, s, most > 0, command)
+}
+
+// writeRemarks writes each remark, and its fix if it has one.
+func (o Overview) writeRemarks(w io.Writer, s report.Style, remarks []note) {
+	for _, n := range remarks {
+		fmt.Fprintln(w, display.Wrap(n.text(o), s.Width, 4))
+		if n.Cure != "" {
+			fmt.Fprintf(w, "      %s\n", display.Fix(display.Line(o.Text(n.Cure)), s.Width, 6))
+		}
+	}
 }
 
 // writeFindings writes each finding with its fix.

@@ -103,7 +103,7 @@ func TestTrapPrivileged(t *testing.T) {
 	m := clitest.Local(t, tree)
 	regroup(t, tree, "apiserver-kubelet-client", "system:masters")
 	code, said, _ := m.Run(t, "check")
-	require.Equal(t, 3, code)
+	require.Equal(t, 0, code, said)
 	require.Contains(t, said, "apiserver-kubelet-client.crt has the group system:masters")
 	cure := regexp.MustCompile(`mv (\S+) (\S+) /root/ && kubeadm (init phase certs apiserver-kubelet-client --cert-dir /etc/kubernetes/pki)`).FindStringSubmatch(said)
 	require.NotNil(t, cure, said)

@@ -42,6 +42,7 @@ func look(ctx context.Context, p engine.Probe, l kube.Layout, now time.Time) tru
 	}
 	view := trust.View{Time: trust.Stamp(now)}
 	var servers []kube.Server
+	var leases []kube.Lease
 	err := node.Parallel(
 		func() error {
 			answers, err := node.QueryCluster(ctx, p, l, kube.ServersPath)
@@ -50,7 +51,12 @@ func look(ctx context.Context, p engine.Probe, l kube.Layout, now time.Time) tru
 			}
 			return err
 		},
-		func() error { return addSilent(ctx, &view, p, l, now) },
+		func() (err error) {
+			if leases, err = kubeapi.List(ctx, p, l, kube.NodeLeasesPath, kube.ParseLeases); err != nil {
+				return err
+			}
+			return addSilent(ctx, &view, p, l, leases, now)
+		},
 	)
 	if errors.Is(err, node.ErrNoCluster) {
 		return trust.View{}
@@ -66,8 +72,20 @@ func look(ctx context.Context, p engine.Probe, l kube.Layout, now time.Time) tru
 			view.Masters = append(view.Masters, trust.Master{Node: cmp.Or(s.Node, trust.HostOf(s.Address)), Address: s.Address})
 		}
 	}
+	view.Workers = countWorkers(leases, append(servers, kube.Server{Node: l.Node.Name}), now)
 	addServed(ctx, &view, p, l)
 	return view
+}
+
+// countWorkers returns how many nodes renew their lease and have no API server.
+func countWorkers(leases []kube.Lease, servers []kube.Server, now time.Time) (workers int) {
+	for _, lease := range leases {
+		isMaster := slices.ContainsFunc(servers, func(s kube.Server) bool { return s.Node == lease.Name })
+		if !isMaster && now.Sub(lease.Renewed) <= abandoned {
+			workers++
+		}
+	}
+	return workers
 }
 
 // besideEtcd returns the masters according to a stacked etcd.
@@ -91,12 +109,8 @@ const late = 30 * time.Second
 
 // addSilent finds the nodes that no longer report. Leases are small, nodes are not, and only the node
 // tells a silent kubelet from a slow clock or a lease that was left behind.
-func addSilent(ctx context.Context, v *trust.View, p engine.Probe, l kube.Layout, now time.Time) error {
-	leases, err := kubeapi.List(ctx, p, l, kube.NodeLeasesPath, kube.ParseLeases)
-	if err != nil {
-		return err
-	}
-	return addNodes(ctx, v, p, l, slices.DeleteFunc(leases, func(l kube.Lease) bool { return now.Sub(l.Renewed) <= late }), now)
+func addSilent(ctx context.Context, v *trust.View, p engine.Probe, l kube.Layout, leases []kube.Lease, now time.Time) error {
+	return addNodes(ctx, v, p, l, slices.DeleteFunc(slices.Clone(leases), func(l kube.Lease) bool { return now.Sub(l.Renewed) <= late }), now)
 }
 
 const (

@@ -62,7 +62,7 @@ func TestRestOfTheCluster(t *testing.T) {
 	n.API = map[string]string{
 		kube.ServersPath:                    `{"items": [` + pod("node-a", "172.30.0.11") + "," + pod("node-b", "172.30.0.12") + `]}`,
 		kube.NodeLeasesPath:                 `{"metadata": {"continue": "2"}, "items": [` + lease("w1", 0) + "," + lease("deleted", day) + `]}`,
-		kube.NodeLeasesPath + "&continue=2": `{"items": [` + lease("w2", time.Minute) + `]}`,
+		kube.NodeLeasesPath + "&continue=2": `{"items": [` + lease("w2", time.Minute) + "," + lease("node-a", 0) + "," + lease("node-b", 0) + `]}`,
 	}
 	ready("w2", "True") // its clock is slow
 	look := func() trust.Host {
@@ -75,6 +75,7 @@ func TestRestOfTheCluster(t *testing.T) {
 	require.Contains(t, said(look()), "the master node-b was not checked, and its API server does not answer")
 	serve(ca, 60*day)
 	require.Empty(t, said(look()))
+	require.Equal(t, 2, look().Workers, "neither masters nor deleted nodes count")
 	require.Equal(t, map[string][]string{"a": {"node-b"}}, trust.Unchecked([]trust.Host{look()}))
 	require.WithinDuration(t, now.Add(30*day), trust.Judge([]trust.Host{look()})["a"].Due, time.Second)
 	require.Empty(t, Unconfirmed(t.Context(), n, layout, replaced, now))

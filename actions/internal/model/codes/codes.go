@@ -5,76 +5,82 @@
 // constant is its explanation in docs/findings.md.
 package codes
 
-// These are problems of a certificate, a key or a kubeconfig.
+// These are problems with certificates, keys and kubeconfigs.
 const (
-	CertificateDue         = "certificate-due"           // A certificate expires soon, and still works.
+	CertificateDue         = "certificate-due"           // A certificate is still valid, but expires soon.
 	CertificateExpired     = "certificate-expired"       // A certificate has expired.
 	CertificateNotYetValid = "certificate-not-yet-valid" // A certificate is not valid yet.
 	CertificateUnreadable  = "certificate-unreadable"    // A certificate is missing, or its file is damaged.
-	CertificateBroken      = "certificate-broken"        // A certificate does not fit its key, its CA, its address or its role.
-	CertificateUnmanaged   = "certificate-unmanaged"     // A certificate that kubeadm does not renew is due or has expired.
-	CertificatePrivileged  = "certificate-privileged"    // A certificate has the group system:masters, which kubeadm no longer uses there.
+	CertificateBroken      = "certificate-broken"        // A certificate does not match its key or its CA, or has the wrong SANs, subject or key usages.
+	CertificateUnmanaged   = "certificate-unmanaged"     // A certificate that kubeadm does not manage expires soon or has expired, and may be in use.
 	OldCertificateInUse    = "old-certificate-in-use"    // A process still uses a certificate that was replaced on disk.
-	RequestPending         = "request-pending"           // A kubelet waits for somebody to approve its request for a certificate.
+	RequestPending         = "request-pending"           // A kubelet's CSR is waiting for approval.
 	SecretCopy             = "secret-copy"               // A Secret has a copy of admin.conf or of another client certificate, which expires soon or has expired.
-	OwnKubeconfig          = "own-kubeconfig"            // The kubeconfig of whoever has typed the command does not work, or soon will not.
+	OwnKubeconfig          = "own-kubeconfig"            // Your own kubeconfig does not work, or is about to expire.
 )
 
-// These are problems of the CAs and of the key for service accounts.
+// These are problems with the CAs and the service account signing key.
 const (
 	CADue              = "ca-due"              // A CA expires soon.
 	CAExpired          = "ca-expired"          // A CA has expired.
-	CANotYetValid      = "ca-not-yet-valid"    // A CA is not valid yet, because it was made while the clock was ahead.
-	CADamaged          = "ca-damaged"          // A CA or sa.key is missing or damaged on a master, or a host has another one than the masters.
-	KeyRevoked         = "key-revoked"         // A rotation has dropped a key, but all masters or another service still trust it.
-	RotationUnfinished = "rotation-unfinished" // A rotation has begun, and waits for its next stage.
-	ClusterInfo        = "cluster-info"        // The ConfigMap kube-public/cluster-info would keep nodes from joining.
+	CANotYetValid      = "ca-not-yet-valid"    // A CA is not valid yet, because it was created while the clock was ahead.
+	CADamaged          = "ca-damaged"          // A CA or sa.key is missing or damaged, or differs between nodes.
+	KeyRevoked         = "key-revoked"         // A key that a rotation removed is still trusted by the control plane or by another service.
+	RotationUnfinished = "rotation-unfinished" // A rotation is waiting for its next stage, so a key that you wanted to retire is still there.
+	ClusterInfo        = "cluster-info"        // New nodes cannot join with the kube-public/cluster-info ConfigMap.
 )
 
-// These are connections that a check has tried, and that were refused although the files may be right.
+// These are connections that failed when Certbook tested them, even if the files look correct.
 const (
-	NameMissing          = "name-missing"           // The API server's certificate lacks the name that the user's own kubeconfig uses.
-	AdminRefused         = "admin-refused"          // The API server does not accept admin.conf, or gives it too few rights.
-	TokenRefused         = "token-refused"          // A pod or a network plug-in cannot use the API with its token and its copy of the CA.
-	KubeletRefused       = "kubelet-refused"        // The API server and a kubelet do not accept each other.
-	AggregatedAPIRefused = "aggregated-api-refused" // The API server and an aggregated API do not accept each other.
+	NameMissing          = "name-missing"           // The API server's certificate has no SAN for the address in your kubeconfig.
+	AdminRefused         = "admin-refused"          // The API server rejects admin.conf, or its user lacks permissions.
+	TokenRefused         = "token-refused"          // A pod or CNI plugin cannot use the API with its service account token and its copy of the CA.
+	KubeletRefused       = "kubelet-refused"        // TLS, authentication or authorization fails between the API server and a kubelet.
+	AggregatedAPIRefused = "aggregated-api-refused" // TLS or authentication fails between the API server and an aggregated API, such as metrics-server.
 )
 
-// These keep a control plane from starting, or a run from beginning. Only a person can remove them.
+// These problems block the control plane or a renewal. You have to fix them yourself.
 const (
-	Clock             = "clock"              // The clock of a host is wrong.
+	Clock             = "clock"              // A host's clock is wrong.
 	Swap              = "swap"               // Swap is enabled, and the kubelet does not allow that.
 	DiskFull          = "disk-full"          // A file system has too little space, or too few inodes.
 	RuntimeDown       = "runtime-down"       // The container runtime is stopped, or keeps exiting.
 	KubeletStopped    = "kubelet-stopped"    // The kubelet is stopped.
 	KubeletFailing    = "kubelet-failing"    // The kubelet keeps exiting.
-	ComponentFailing  = "component-failing"  // A component of the control plane keeps exiting.
-	ManifestMissing   = "manifest-missing"   // The manifest of a component is not in the kubelet's directory.
-	ManifestDuplicate = "manifest-duplicate" // The kubelet's directory has two manifests for one component.
-	AddressLost       = "address-lost"       // A master no longer has the IP address in its manifests.
-	MasterEmpty       = "master-empty"       // A master has no files of Kubernetes, as after kubeadm reset.
-	WorkerEmpty       = "worker-empty"       // A worker has no files of Kubernetes, as after kubeadm reset.
-	EtcdAlone         = "etcd-alone"         // The only master that was checked is done, and its etcd waits for the other members.
-	BalancerDown      = "balancer-down"      // The API server works, but not through the load balancer or virtual address.
-	Kubeadm           = "kubeadm"            // kubeadm is missing, does not fit the cluster's version, or is running.
+	ComponentFailing  = "component-failing"  // A control-plane component keeps exiting.
+	ManifestMissing   = "manifest-missing"   // A component's static pod manifest is missing.
+	ManifestDuplicate = "manifest-duplicate" // There are two static pod manifests for one component.
+	AddressLost       = "address-lost"       // A control-plane node no longer has the IP address in its manifests.
+	MasterEmpty       = "master-empty"       // A control-plane node has no Kubernetes files, as after kubeadm reset.
+	WorkerEmpty       = "worker-empty"       // A worker has no Kubernetes files, as after kubeadm reset.
+	EtcdAlone         = "etcd-alone"         // This node is repaired, but etcd has no quorum until the other members are back.
+	BalancerDown      = "balancer-down"      // The API server works, but not through the load balancer or virtual IP.
+	Kubeadm           = "kubeadm"            // kubeadm is missing, does not match the cluster's version, or is currently running.
 )
 
-// These usually follow from another problem, and are left out if that one is known.
+// These problems are usually symptoms. If Certbook finds the cause, it reports that instead.
 const (
-	APIDown           = "api-down"           // No API server could be asked.
-	ProcessDown       = "process-down"       // A component is not running, or does not answer.
-	CannotLoad        = "cannot-load"        // Only earlier versions report this, for a process that cannot use a certificate.
+	APIDown           = "api-down"           // No API server responds.
+	ProcessDown       = "process-down"       // A component is not running, or does not respond.
+	CannotLoad        = "cannot-load"        // A process cannot load a certificate. Only earlier releases report this.
 	ManifestParked    = "manifest-parked"    // A run has moved a manifest away to restart its pod, and has not moved it back.
-	MasterSilent      = "master-silent"      // The kubelet of a master no longer reports.
-	WorkerSilent      = "worker-silent"      // The kubelet of a worker no longer reports.
-	MasterNotChecked  = "master-not-checked" // A master that was not checked is due, has expired, or does not answer.
-	PartiallyExamined = "partially-examined" // Something could not be examined. The finding says what.
+	MasterSilent      = "master-silent"      // The kubelet on a control-plane node has stopped posting its status.
+	WorkerSilent      = "worker-silent"      // The kubelet on a worker has stopped posting its status.
+	MasterNotChecked  = "master-not-checked" // A control-plane node outside the check does not respond, or serves an expiring, expired or untrusted certificate.
+	PartiallyExamined = "partially-examined" // Part of the check could not be done. The message says which.
 )
 
 // These are the remaining problems.
 const (
-	RunUnfinished    = "run-unfinished"     // A run has left its changes halfway.
-	Setting          = "setting"            // A setting of the cluster or of Certbook keeps certificates from working or from being renewed.
-	WorkerLikeMaster = "worker-like-master" // A worker has the keys, the manifests or the name of a master.
-	NotKubeadm       = "not-kubeadm"        // The host is a master of a distribution that does not use kubeadm.
+	RunUnfinished    = "run-unfinished"     // A run stopped partway, and has been neither resumed nor rolled back.
+	Setting          = "setting"            // A Kubernetes or Certbook setting prevents certificates from working or from being renewed.
+	WorkerLikeMaster = "worker-like-master" // A worker has the private keys, the manifests or the name of a control-plane node.
+	NotKubeadm       = "not-kubeadm"        // The host runs a distribution that does not use kubeadm, such as k3s.
+)
+
+// These are warnings. They do not change the exit code.
+const (
+	CertificatePrivileged = "certificate-privileged" // admin.conf or apiserver-kubelet-client.crt is in the system:masters group, which kubeadm no longer uses for them.
+	CertificateAbandoned  = "certificate-abandoned"  // A certificate expired more than 30 days ago, no component reads it, and other_certificates does not list it.
+	WorkersNotChecked     = "workers-not-checked"    // A run replaced an expiring kubelet.crt on the control plane, and did not check the workers, where it is often just as old.
 )

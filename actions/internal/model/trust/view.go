@@ -9,6 +9,7 @@ type View struct {
 	Masters []Master `expr:"masters" doc:"the other control-plane nodes" json:"masters,omitempty"`
 	Silent  []Silent `expr:"silent" doc:"the first nodes whose kubelet no longer reports" json:"silent,omitempty"`
 	More    int      `expr:"more_silent" doc:"how many more there are" json:"more_silent,omitempty"`
+	Workers int      `expr:"workers" doc:"how many workers have a kubelet that reports" json:"workers,omitempty"`
 
 	Refused bool      `expr:"refused" doc:"whether the problem is that the API server refuses admin.conf" json:"refused,omitempty"`
 	Untried []Untried `expr:"untried" doc:"the connections that a check could not try" json:"untried,omitempty"`

@@ -33,7 +33,7 @@ func OfFindings(host string, findings []engine.Finding, about string) (topics []
 		count[kind]++
 		return fmt.Sprintf("%s: %s #%d", host, kind, count[kind])
 	}
-	for _, f := range findings {
+	for _, f := range engine.Problems(findings) {
 		byKind, byText := numbered(KindOf(f)), host+": "+withoutNumbers(f.What)
 		if f.Subject == "" {
 			topics = append(topics, Topic{byKind, about, []string{byText}})

@@ -21,7 +21,7 @@ func mainFinding(found overview.Overview) (problem string, fix []string) {
 		fix = rolloutFor(first)
 	}
 	for _, h := range found.Hosts {
-		for _, f := range h.Findings {
+		for _, f := range engine.Problems(h.Findings) {
 			text := display.Message("%s: %s", h.Host, f.What)
 			switch {
 			case f.Renewal:

@@ -1,0 +1,88 @@
+package nextstep
+
+import (
+	"slices"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
+	"certbook/actions/kube"
+	"certbook/actions/status"
+	"certbook/engine"
+	"certbook/schema"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// A kubelet generates kubelet.crt when its node joins, and never renews it. Most nodes join on the same day, so if that
+// certificate was due on a master, it probably is on the workers, to which a renewal does not connect.
+
+const kubeletServer = "kubelet-server"
+
+// WarnOfWorkers adds a warning to a run that has replaced a due kubelet.crt on a master, unless all workers were checked
+// by this run or are known to have time left. workers are those of the inventory.
+func (a Adviser) WarnOfWorkers(rep *engine.Report, workers []string) {
+	hosts := overview.New(rep, rep.Run.Started).Hosts
+	i := slices.IndexFunc(hosts, func(h overview.HostCheck) bool {
+		return h.Expiry != nil && !slices.Contains(workers, h.Host) && hasReplacedDueKubelet(rep.Steps[h.Host])
+	})
+	if i < 0 || rep.Outcome != engine.OutcomeOK {
+		return
+	}
+	master := hosts[i]
+	notDue := a.workersWithTimeLeft(*master.Expiry, rep.Run.Started)
+	unknown := slices.DeleteFunc(slices.Clone(workers), func(name string) bool { return rep.Hosts[name] != nil || slices.Contains(notDue, name) })
+
+	warning := engine.Finding{Code: "workers-not-checked", Warning: true, OnlyDue: true}
+	switch {
+	case len(unknown) > 0:
+		warning.What = display.Message("kubelet.crt was due here, and probably is on the workers too, which this run did not check: %s", display.Names(unknown, 8))
+	case master.Cluster.Workers > max(len(workers), len(notDue)):
+		warning.What = display.Message("kubelet.crt was due here, and probably is on workers that this run was not given; " +
+			"name them in an inventory file, or as in -i m1,w1 --masters m1 --workers w1")
+	default:
+		return
+	}
+	renewal := a.scope(a.Origin.Invocation).Complete(advice.Run(advice.Kubelets))
+	rep.Hosts[master.Host].Findings = append(slices.Clip(master.Findings), warning.With(renewal))
+}
+
+// hasReplacedDueKubelet reports whether a kubelet has regenerated its serving certificate because of that one's age.
+// A kubelet with serverTLSBootstrap or tlsCertFile never does.
+func hasReplacedDueKubelet(steps []*engine.StepReport) bool {
+	isOld := func(c certs.Certificate) bool {
+		return c.Name == kubeletServer && (c.Due || c.State == string(kube.Expired))
+	}
+	wasOld := false
+	for _, step := range steps {
+		expiry, _ := step.Outputs.(certs.Expiry) // The other steps have no certificates.
+		wasOld = wasOld || slices.ContainsFunc(expiry.Certificates, isOld)
+		if wasOld && step.Role == engine.RoleRenewsKubelet && step.Status == engine.StatusChanged {
+			return true
+		}
+	}
+	return false
+}
+
+// workersWithTimeLeft returns the workers in a master's cluster whose serving certificate is not due, according to the status.
+func (a Adviser) workersWithTimeLeft(master certs.Expiry, now time.Time) (names []string) {
+	before, _ := schema.ParseDuration(master.DueWithin) // A check has written it.
+	hasTimeLeft := func(c certs.Certificate) bool {
+		end, _ := time.Parse(time.RFC3339, c.NotAfter) // It is zero for a damaged file.
+		return c.Name == kubeletServer && end.After(now.Add(before.Std()))
+	}
+	hasSameCAs := func(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.CAs == master.CAs }
+	clusters, _ := status.In(string(a.Runs)).All() // Without a record, the workers are unknown.
+	for _, cluster := range clusters {
+		if !slices.ContainsFunc(cluster.Hosts, hasSameCAs) {
+			continue
+		}
+		for _, h := range cluster.Hosts {
+			isWorker := h.Expiry != nil && h.Expiry.CAs == ""
+			if isWorker && slices.ContainsFunc(h.Expiry.Certificates, hasTimeLeft) {
+				names = append(names, h.Host)
+			}
+		}
+	}
+	return names
+}
