@@ -164,7 +164,7 @@ func table() []row {
 		}},
 		{
 			"A maintenance window was open, so the run went on to change the host.",
-			"The host is finished, even if the window has closed since. " +
+			"The run completes its work on that host, even if the window has closed since. " +
 				"The same holds for the action [`postpone`](actions.md#postpone), which leaves a host to a later run.",
 			// The step runs only to warn. The engine ignores its postponement because of PlayDecision.HasChanges.
 			[]example{{"a window", halfway(step("it", window, ended(resume.OK, 10))), nil, resume.Run}},
