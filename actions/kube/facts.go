@@ -33,9 +33,10 @@ const (
 	GroupsKept
 	KubeletClientUngrouped
 	BoundTokens
-	sha1Refused
+	SHA1Refused
 	shortRSARefused
 	kubeletUsesOwnServer
+	CommonNameRefused
 )
 
 // release is a release 1.minor.patch.
@@ -100,12 +101,14 @@ var facts = [...]struct {
 	BoundTokens: {[]release{{21, 0}}, "pods get tokens that the kubelet renews, previously those in their service account's Secret",
 		"kubernetes 1.19.16 `pkg/features/kube_features.go:688` has BoundServiceAccountTokenVolume off; by `kube-apiserver --help`, " +
 			"it is off in 1.20.3 and on in 1.21.2"},
-	sha1Refused: {[]release{{24, 0}}, "the components refuse certificates that are signed with SHA-1",
+	SHA1Refused: {[]release{{24, 0}}, "the components refuse certificates that are signed with SHA-1",
 		"1.24 is the first release built with Go 1.18 (kubernetes#109024); `GODEBUG=x509sha1=1` is gone since Go 1.24 (kubernetes#125689)"},
 	shortRSARefused: {[]release{{33, 0}}, "the components refuse RSA keys of less than 1024 bits",
 		"Go's `doc/godebug.md` has `rsa1024min` since Go 1.24, which the `go.mod` of kubernetes 1.33.0 is the first to name"},
 	kubeletUsesOwnServer: {[]release{{33, 0}}, "kubelet.conf of a master names the API server of that master, previously the cluster's endpoint",
 		"kubernetes#129956 turns on the feature gate `ControlPlaneKubeletLocalMode`; kubeadm#3243 shows the result"},
+	CommonNameRefused: {[]release{{19, 0}}, "kube-apiserver refuses a webhook whose certificate has a common name but no SAN",
+		"1.19 is the first release built with Go 1.15 (kubernetes#93264); open-policy-agent/gatekeeper#820 shows the result"},
 }
 
 // etcdctlV3 is the first release of etcd whose etcdctl uses version 3 of the API by default

@@ -39,7 +39,7 @@ func (l Layout) peerOf(c Cert) handshake.Peer {
 		peer.AcceptsSHA1 = err == nil && version.Compare(lastEtcdWithSHA1) <= 0
 		peer.AcceptsShortRSA = peer.AcceptsSHA1
 	} else if version, err := l.Version(); err == nil {
-		peer.AcceptsSHA1 = !version.Has(sha1Refused)
+		peer.AcceptsSHA1 = !version.Has(SHA1Refused)
 		peer.AcceptsShortRSA = !version.Has(shortRSARefused)
 	}
 	return peer

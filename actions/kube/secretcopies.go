@@ -35,6 +35,10 @@ func (c SecretCopy) Due(now time.Time, before time.Duration) (what, cure string)
 	client := input.Clip(display.Line(c.Leaf.Subject.CommonName))
 	what = display.Message("Secret %s/%s has a client certificate for etcd (%s) that expires on %s, and a renewal does not update it",
 		c.Namespace, c.Secret, client, c.Leaf.NotAfter.UTC().Format(time.DateOnly))
+	if now.After(c.Leaf.NotAfter) {
+		what = display.Message("Secret %s/%s has a client certificate for etcd (%s) that expired on %s, and a renewal does not update it",
+			c.Namespace, c.Secret, client, c.Leaf.NotAfter.UTC().Format(time.DateOnly))
+	}
 	cure = display.Message("copy the renewed certificate and key from /etc/kubernetes/pki to it ('kubectl -n %s edit secret %s'), "+
 		"and restart the pods that use it", c.Namespace, c.Secret)
 	return what, cure

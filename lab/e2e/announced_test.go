@@ -126,7 +126,7 @@ func TestWhatFailsWasAnnounced(t *testing.T) {
 	requireWorks(t)
 
 	check := says(attention, "check")
-	assert.Contains(t, check, secret)
+	assert.Contains(t, check, "Secret default/ci has a copy of admin.conf that expired on "+minute)
 	assert.Contains(t, check, webhook+"expired on "+minute)
 	advice := regexp.MustCompile(`master with a renewed \S+: '([^']+)'`).FindStringSubmatch(check)
 	require.NotNil(t, advice)

@@ -82,23 +82,44 @@ const webhookTimeout = time.Second
 func (h host) tryWebhooks(ctx context.Context) (d Dependents) {
 	webhooks, attempts := h.listWebhooks(ctx)
 	greetings := h.greet(ctx, webhooks)
+	caller := h.webhookCaller(ctx)
 	var problems []connection.WebhookProblem
 	for _, w := range webhooks {
 		server := w.server()
-		reply, problem := connection.Untried(greetings[server].whyNot), ""
+		reply, fault := connection.Untried(greetings[server].whyNot), connection.WebhookFault{}
 		if chain := greetings[server].chain; chain != nil {
-			reply, problem = connection.OfWebhook(chain, w.ClientConfig.CABundle, server.name, h.now)
+			reply, fault = caller.Verify(chain, w.ClientConfig.CABundle, server.name)
 		}
 		attempts = append(attempts, connection.Attempt{Kind: connection.Webhook, Name: w.Name, Reply: reply})
-		if problem != "" {
+		if fault.What != "" {
 			problems = append(problems, connection.WebhookProblem{
-				Name: w.Name, Owner: w.owner, Server: server.name, IsIgnored: w.FailurePolicy == "Ignore", Problem: problem,
+				Name: w.Name, Owner: w.owner, Server: server.name, IsIgnored: w.FailurePolicy == "Ignore", Fault: fault,
 			})
 		}
 	}
 	_, d.Untried = connection.Judge(attempts)
 	d.Warnings = connection.WebhookWarnings(problems, node.MaxNamed)
 	return d
+}
+
+// webhookCaller describes the host's API server. If its version is unknown, it may be an old one.
+func (h host) webhookCaller(ctx context.Context) connection.WebhookCaller {
+	version, err := h.layout.Version()
+	return connection.WebhookCaller{
+		Now:               h.now,
+		AcceptsCommonName: err != nil || !version.Has(kube.CommonNameRefused),
+		AcceptsSHA1:       err != nil || !version.Has(kube.SHA1Refused),
+		SystemCAs:         sync.OnceValues(func() ([]byte, error) { return h.systemCAs(ctx) }),
+	}
+}
+
+// systemCAs returns the CAs of the host, which kubeadm mounts into the API server's container.
+func (h host) systemCAs(ctx context.Context) (bundle []byte, err error) {
+	files, err := h.probe.ReadFiles(ctx, "/etc/ssl/certs/*.crt", "/etc/ssl/certs/*.pem")
+	for _, file := range files { // The API server skips a file that it cannot read, too.
+		bundle = append(append(bundle, file.Data...), '\n')
+	}
+	return bundle, err
 }
 
 // webhookRequests lists the objects of each of the webhookKinds.

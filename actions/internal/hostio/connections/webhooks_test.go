@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/model/connection"
 	"certbook/actions/kube/kubetest"
 
 	"github.com/stretchr/testify/require"
@@ -58,7 +59,11 @@ func TestWebhooks(t *testing.T) {
 	add("ca-soon", "Fail", service("hook", serveWebhook(t, ending, -1, year)), ending.PEM())
 	add("other-ca", "Fail", service("hook", good), s.ca.PEM())
 	add("other-name", "Fail", service("other", good), ca.PEM())
-	add("public", "Fail", service("hook", good), nil)
+	add("public", "Fail", fmt.Sprintf(`"url":"https://127.0.0.1:%d/"`, good), nil)
+	add("no-bundle", "Fail", service("hook", good), nil)
+	ofSystem := authority(year)
+	s.put("/etc/ssl/certs/ca-certificates.crt", string(ofSystem.PEM()))
+	add("system-ca", "Fail", service("hook", serveWebhook(t, ofSystem, -1, year)), nil)
 	add("external", "Fail", service("external", expired), ca.PEM())
 	add("mute", "Fail", service("hook", mute.Addr().(*net.TCPAddr).Port), ca.PEM())
 	add("unused", "Fail", service("hook", expired), ca.PEM())
@@ -74,10 +79,11 @@ func TestWebhooks(t *testing.T) {
 	found := s.host().tryWebhooks(t.Context())
 	wanted := []string{
 		`^webhook expired.test of ValidatingWebhookConfiguration expired, at 127.0.0.1: its certificate expired on .*Fail, .* fail`,
-		`^webhook soon.test .* at hook.shop.svc: its certificate works only until .*Ignore, .* pass unchecked`,
-		`^webhook ca-soon.test .* works only until ` + ending.Cert.NotAfter.UTC().Format("2006-01-02 15:04"),
-		`^webhook other-ca.test .* unknown authority`,
-		`^webhook other-name.test .* not other.shop.svc`,
+		`^webhook soon.test .* at hook.shop.svc: its certificate works only until .*Ignore, .* pass unchecked; its add-on may still renew it`,
+		`^webhook ca-soon.test .* works only until ` + ending.Cert.NotAfter.UTC().Format("2006-01-02 15:04") + ".* renew its CA",
+		`^webhook other-ca.test .* unknown authority.* into its caBundle`,
+		`^webhook other-name.test .* not other.shop.svc.* a new certificate`,
+		`^webhook no-bundle.test .* its caBundle is empty.* into its caBundle`,
 	}
 	require.Len(t, found.Warnings, len(wanted))
 	for i, pattern := range wanted {
@@ -89,4 +95,24 @@ func TestWebhooks(t *testing.T) {
 		untried = append(untried, name)
 	}
 	require.Equal(t, []string{"MutatingWebhookConfigurations", "external.test", "mute.test", "public.test"}, untried)
+}
+
+func TestWebhookWithOnlyACommonName(t *testing.T) {
+	const name = "hook.shop.svc"
+	ca := issue(t, nil, "addon")
+	template := issue(t, &ca, name).Cert
+	template.DNSNames, template.IPAddresses, template.PublicKey = nil, nil, nil
+	chain := [][]byte{kubetest.Issue(t, ca, template).Cert.Raw}
+
+	_, fault := connection.WebhookCaller{Now: time.Now()}.Verify(chain, ca.PEM(), name)
+	require.Contains(t, fault.What, "use SANs instead")
+	_, fault = connection.WebhookCaller{Now: time.Now(), AcceptsCommonName: true}.Verify(chain, ca.PEM(), name)
+	require.Zero(t, fault)
+}
+
+func TestAPIServerNeedsNoBundleForItself(t *testing.T) {
+	const name = "kubernetes.default.svc"
+	s := newMaster(t)
+	_, fault := s.host().webhookCaller(t.Context()).Verify([][]byte{issue(t, &s.ca, name).Cert.Raw}, nil, name)
+	require.Zero(t, fault)
 }

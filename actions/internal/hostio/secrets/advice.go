@@ -15,6 +15,10 @@ import (
 // cure says how to update a copy. The key is no argument of a program, because all users of a master could see that.
 // No colon follows the name of a key, because a report would redact what comes next.
 func (c Copy) cure() string {
+	if c.secret.Controller != "" { // It would undo a change of the Secret itself.
+		return display.Message("put a renewed certificate and its key into the source from which %s writes the Secret %s, and restart the pods that use it",
+			c.secret.Controller, c.secret.ID())
+	}
 	kubectl := "kubectl --kubeconfig " + kubeapi.AdminConf + " -n " + c.secret.Namespace
 	values := c.newValues(kubectl)
 	if len(values) == 0 {
@@ -29,7 +33,7 @@ func (c Copy) cure() string {
 	}
 	command := fmt.Sprintf(`(%s && printf "{\"data\":{%s}}" %s | %s patch secret %s --patch-file /dev/stdin)`,
 		strings.Join(steps, " && "), strings.Join(entries, ","), strings.Join(arguments, " "), kubectl, c.secret.Name)
-	return display.Message("if it is meant to have these rights, run this as root on a master with a renewed %s: '%s'; then restart the pods that use it",
+	return display.Message("if the Secret is meant to have these permissions, run this once, as root on a master with a renewed %s: '%s'; then restart the pods that use it",
 		c.original.Name, command)
 }
 

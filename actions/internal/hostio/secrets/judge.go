@@ -66,11 +66,15 @@ func (c Copy) finding(now time.Time) engine.Finding {
 	finding := engine.Finding{Cure: c.cure(), OnlyDue: leaf.NotAfter.After(now)}
 	if c.isOfEtcd {
 		finding.Code = etcdCopyCode
-		finding.What, _ = kube.SecretCopy{Namespace: c.secret.Namespace, Secret: c.secret.Name, Leaf: leaf}.Due(leaf.NotAfter, 0)
+		finding.What, _ = kube.SecretCopy{Namespace: c.secret.Namespace, Secret: c.secret.Name, Leaf: leaf}.Due(now, leaf.NotAfter.Sub(now))
 		return finding
 	}
 	finding.Code = codes.SecretCopy
-	finding.What = display.Message("Secret %s has a copy of %s that is valid until %s, and a renewal does not update it",
-		c.secret.ID(), c.original.Name, leaf.NotAfter.UTC().Format("2006-01-02 15:04 UTC"))
+	end := leaf.NotAfter.UTC().Format("2006-01-02 15:04 UTC")
+	if finding.OnlyDue {
+		finding.What = display.Message("Secret %s has a copy of %s that is valid until %s, and a renewal does not update it", c.secret.ID(), c.original.Name, end)
+	} else {
+		finding.What = display.Message("Secret %s has a copy of %s that expired on %s, and a renewal does not update it", c.secret.ID(), c.original.Name, end)
+	}
 	return finding
 }

@@ -84,6 +84,19 @@ func TestOnlyCopiesOfTheAdministratorAreFindings(t *testing.T) {
 	}
 }
 
+func TestExpiredCopyThatAControllerWrites(t *testing.T) {
+	m := newMaster(t)
+	for _, pair := range []kubetest.Signer{m.issue(m.ca, "kubernetes-admin", -5, client), m.issue(m.etcd, "calico", -5, client)} {
+		secret := kubeapi.Holder{Namespace: "ci", Name: "copy", Controller: "ExternalSecret vault", KeyFields: []string{"key"}}
+		secret.Blocks = []kubeapi.Block{{Field: "crt", Text: 2, Cert: pair.Cert}}
+		findings, _ := Judge(copiesIn(secret, m.found()), nil, kubetest.Noon)
+		require.Len(t, findings, 1)
+		require.Contains(t, findings[0].What, "that expired on ")
+		require.Contains(t, findings[0].Cure, "the source from which ExternalSecret vault writes the Secret ci/copy")
+		require.NotContains(t, findings[0].Cure, "kubectl")
+	}
+}
+
 // TestFormsOfCopies has a kubeconfig at each alignment of base64. A command is only advised if it loses nothing.
 func TestFormsOfCopies(t *testing.T) {
 	m := newMaster(t)

@@ -2,7 +2,9 @@ package connection
 
 import (
 	"crypto/x509"
+	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/internal/model/trust"
@@ -14,39 +16,100 @@ import (
 // maxWebhookChain is how many certificates of a chain are looked at. Each may cost a signature check for every other one.
 const maxWebhookChain = 8
 
-// OfWebhook verifies the chain of a webhook as the API server does. problem says why that refuses it, or soon will.
-// The reply only says whether the chain could be judged.
-func OfWebhook(raw [][]byte, caBundle []byte, name string, now time.Time) (_ Reply, problem string) {
+// WebhookCaller is what is known of the API server that calls the webhooks.
+type WebhookCaller struct {
+	Now                            time.Time
+	AcceptsCommonName, AcceptsSHA1 bool
+
+	// SystemCAs returns the CAs, in PEM, that it trusts for a webhook without a caBundle.
+	SystemCAs func() ([]byte, error)
+}
+
+// WebhookFault says why the API server refuses a webhook, or soon will, and what to do. It is zero for a healthy one.
+type WebhookFault struct{ What, Fix string }
+
+// Verify verifies the chain of a webhook as the API server does. The reply only says whether the chain could be judged.
+func (c WebhookCaller) Verify(raw [][]byte, caBundle []byte, name string) (Reply, WebhookFault) {
 	chain, err := x509.ParseCertificates(slices.Concat(raw[:min(len(raw), maxWebhookChain)]...))
 	if err != nil {
-		return Untried(err.Error()), ""
+		return Untried(err.Error()), WebhookFault{}
 	}
 	leaf, reply := chain[0], Reply{Answer: Accepted}
-	options := x509.VerifyOptions{DNSName: name, CurrentTime: now, Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
-	options.Roots.AppendCertsFromPEM(caBundle)
-	for _, c := range chain[1:] {
-		options.Intermediates.AddCert(c)
+	options := x509.VerifyOptions{DNSName: name, CurrentTime: c.Now, Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
+	for _, intermediate := range chain[1:] {
+		options.Intermediates.AddCert(intermediate)
 	}
-	if len(caBundle) == 0 { // The API server then trusts the public CAs in its own image.
+	if roots, areKnown := c.rootsFor(caBundle, name); areKnown {
+		options.Roots.AppendCertsFromPEM(roots)
+	} else {
 		options.Roots.AddCert(leaf)
 		reply = Untried(display.Message("it has no caBundle, so only its name and its dates were checked"))
 	}
 
 	verified, err := leaf.Verify(options)
 	hasOnlyCommonName := len(leaf.DNSNames) == 0 && leaf.Subject.CommonName == name
-	onlyOldServersAccept := hasOnlyCommonName || leaf.SignatureAlgorithm == x509.SHA1WithRSA
+	oldServerMayAccept := hasOnlyCommonName && c.AcceptsCommonName || usesSHA1(leaf) && c.AcceptsSHA1
 	switch {
-	case now.After(leaf.NotAfter):
-		return reply, display.Message("its certificate expired on %s", minute(leaf.NotAfter))
-	case err != nil && onlyOldServersAccept:
-		return Untried(display.Message("only old versions of Kubernetes accept its certificate: %v", err)), ""
+	case c.Now.After(leaf.NotAfter):
+		return reply, WebhookFault{display.Message("its certificate expired on %s", minute(leaf.NotAfter)), replaceCertificate()}
+	case err != nil && oldServerMayAccept:
+		return Untried(display.Message("only old versions of Kubernetes accept its certificate: %v", err)), WebhookFault{}
 	case err != nil:
-		return reply, display.Message("the API server refuses its certificate (%s)", trust.Clip(err.Error()))
+		return reply, refusalOf(leaf, len(caBundle) > 0, err)
 	}
-	if first := firstToExpire(verified); expiresSoon(first, now) {
-		return reply, display.Message("its certificate works only until %s", minute(first.NotAfter))
+	first := firstToExpire(verified)
+	if !expiresSoon(first, c.Now) {
+		return reply, WebhookFault{}
 	}
-	return reply, ""
+	fix := replaceCertificate()
+	if !first.Equal(leaf) {
+		fix = replaceCA()
+	}
+	return reply, WebhookFault{
+		What: display.Message("its certificate works only until %s", minute(first.NotAfter)),
+		Fix:  display.Message("its add-on may still renew it, as some do only on the last day; otherwise %s", fix),
+	}
+}
+
+// rootsFor returns the CAs by which the API server judges a webhook. Without a caBundle they are only known for a name
+// inside the cluster, which none of the public CAs in the API server's image signs.
+func (c WebhookCaller) rootsFor(caBundle []byte, name string) (roots []byte, areKnown bool) {
+	if len(caBundle) > 0 {
+		return caBundle, true
+	}
+	isInCluster := strings.HasSuffix(name, ".svc") || strings.HasSuffix(name, ".cluster.local")
+	if !isInCluster || name == "kubernetes.default.svc" { // The API server calls itself with its loopback certificate.
+		return nil, false
+	}
+	roots, err := c.SystemCAs()
+	return roots, err == nil
+}
+
+// refusalOf tells from the error of a verification whether the certificate, its CA or the caBundle has to change.
+func refusalOf(leaf *x509.Certificate, hasBundle bool, err error) WebhookFault {
+	fault := WebhookFault{display.Message("the API server refuses its certificate (%s)", trust.Clip(err.Error())), replaceCertificate()}
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && !invalid.Cert.Equal(leaf) {
+		fault.Fix = replaceCA()
+	}
+	if errors.As(err, new(x509.UnknownAuthorityError)) && !usesSHA1(leaf) {
+		fault.Fix = display.Message("put the current CA of its certificate into its caBundle, or have its add-on do that")
+		if !hasBundle {
+			fault.What = display.Message("its caBundle is empty, and none of the system's CAs has signed its certificate")
+		}
+	}
+	return fault
+}
+
+func replaceCertificate() string {
+	return display.Message("give it a new certificate in the way of its add-on, and restart it")
+}
+
+func replaceCA() string {
+	return display.Message("renew its CA in the way of its add-on, and update its caBundle")
+}
+
+func usesSHA1(c *x509.Certificate) bool {
+	return c.SignatureAlgorithm == x509.SHA1WithRSA || c.SignatureAlgorithm == x509.ECDSAWithSHA1
 }
 
 func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
@@ -61,16 +124,17 @@ func firstToExpire(chains [][]*x509.Certificate) *x509.Certificate {
 	return slices.MaxFunc(firsts, byEnd)
 }
 
-// expiresSoon spares certificates that rotate by themselves, because those are replaced before their last tenth.
+// expiresSoon spares most certificates that rotate by themselves, because those are replaced before their last tenth.
+// Kyverno, CloudNativePG and Elastic's operator replace theirs later.
 func expiresSoon(c *x509.Certificate, now time.Time) bool {
 	return c.NotAfter.Sub(now) < min(30*24*time.Hour, c.NotAfter.Sub(c.NotBefore)/10)
 }
 
-// WebhookProblem is a webhook with a problem from [OfWebhook]. Its names come from the cluster.
+// WebhookProblem is a webhook with a fault. Its names come from the cluster.
 type WebhookProblem struct {
 	Name, Owner, Server string
 	IsIgnored           bool // Its failurePolicy is Ignore.
-	Problem             string
+	Fault               WebhookFault
 }
 
 // WebhookWarnings returns at most so many warnings, and one that counts the rest. Webhooks that only differ in
@@ -91,8 +155,8 @@ func WebhookWarnings(problems []WebhookProblem, most int) (warnings []string) {
 		if g.IsIgnored {
 			effect = display.Message("with failurePolicy Ignore, the requests that it should judge then pass unchecked")
 		}
-		warnings = append(warnings, display.Message("webhook %s of %s, at %s: %s; %s; give it a new certificate in the way of its add-on, and restart it",
-			display.Names(names[g], mostNames), trust.Clip(g.Owner), trust.Clip(g.Server), g.Problem, effect))
+		warnings = append(warnings, display.Message("webhook %s of %s, at %s: %s; %s; %s",
+			display.Names(names[g], mostNames), trust.Clip(g.Owner), trust.Clip(g.Server), g.Fault.What, effect, g.Fault.Fix))
 	}
 	if more := len(groups) - most; more > 0 {
 		warnings = append(warnings, display.Message("%d more webhooks have such a problem", more))
