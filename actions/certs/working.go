@@ -51,9 +51,11 @@ func kubeletState(ctx context.Context, p engine.Probe) string {
 	return state
 }
 
-// causesElsewhere reports a load balancer that is down, and other masters for which this one waits.
+// causesElsewhere reports an etcd alarm, a load balancer that is down, and other masters for which this one waits.
 func causesElsewhere(ctx context.Context, p engine.Probe, layout kube.Layout, view trust.View) []engine.Finding {
 	switch {
+	case view.Answered() && view.HasLateLease: // A healthy cluster is spared the two round trips to etcd.
+		return append(clusterview.EtcdAlarm(ctx, p, layout), clusterview.Balancer(ctx, p, layout)...)
 	case view.Answered():
 		return clusterview.Balancer(ctx, p, layout)
 	case quorum.IsOnlyMaster(ctx, p) && quorum.IsAlone(ctx, p, layout):

@@ -90,6 +90,9 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 		return res, nil
 	}
 	out := ClusterState{Asked: true, Nodes: len(nodes)}
+	if alarm := clusterview.EtcdAlarm(ctx, p, layout); len(alarm) > 0 { // No node can report, and no waiting helps.
+		return engine.Result{Outputs: out, Unchanged: true, Findings: alarm}, nil
+	}
 	if down := clusterview.Balancer(ctx, p, layout); len(down) > 0 {
 		return a.withoutBalancer(out, down), nil
 	}

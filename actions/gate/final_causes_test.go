@@ -16,7 +16,8 @@ import (
 func TestAlarmEndsTheWait(t *testing.T) {
 	for name, c := range map[string]struct{ health, alarms, want string }{
 		"with a reason":    {`{"health":"false","reason":"ALARM NOSPACE"}`, "", "NOSPACE"},
-		"corrupt":          {`{"health":"false","reason":"ALARM CORRUPT"}`, "", "CORRUPT"},
+		"corrupt":          {`{"health":"false","reason":"ALARM CORRUPT"}`, `{"alarms":[{"memberID":255,"alarm":2}]}`, "CORRUPT"},
+		"both":             {`{"health":"false"}`, `{"alarms":[{"memberID":1,"alarm":1},{"memberID":255,"alarm":2}]}`, "CORRUPT"},
 		"without a reason": {`{"health":"false"}`, `{"alarms":[{"memberID":18405671728421245629,"alarm":1}]}`, "NOSPACE"},
 		"no alarm":         {`{"health":"false"}`, `{}`, ""},
 		"another reason":   {`{"health":"false","reason":"RANGE ERROR"}`, "", ""},
@@ -31,7 +32,8 @@ func TestAlarmEndsTheWait(t *testing.T) {
 		require.NotContains(t, err.Error(), `"reason"`, name)
 		if c.want != "" {
 			require.Equal(t, 1, strings.Count(err.Error(), c.want), "%s: %v", name, err)
-			require.ErrorContains(t, err, "'kubectl -n kube-system exec etcd-m1 -- etcdctl ", name)
+			fixes := map[string]string{"NOSPACE": " -n kube-system exec etcd-m1 -- etcdctl ", "CORRUPT": "the ID ff,"}
+			require.ErrorContains(t, err, fixes[c.want], name)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
@@ -49,6 +50,8 @@ func (a *Preflight) report(ctx context.Context, p engine.Probe) (engine.Result, 
 	read := startup.ReadSettled
 	if hasFileToMend(ctx, p, s.layout) { // That file is mended whatever the logs say, so they are not worth a wait.
 		read = startup.Read
+	} else if res.Findings = clusterview.EtcdAlarm(ctx, p, s.layout); len(res.Findings) > 0 {
+		return res, nil
 	}
 	running, err := read(ctx, p, s.layout)
 	res.Findings = running.Findings()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -18,7 +19,7 @@ import (
 var plainWord = regexp.MustCompile(`^[\w./:=,@%+\[\]-]+$`)
 
 // LostMembers reports etcd members that do not respond, were removed, or cannot vote. pods
-// is the response for EtcdPodsPath.
+// is the response for EtcdPodsPath. An alarm makes all members unhealthy, so it is reported in their place.
 func LostMembers(ctx context.Context, p engine.Probe, layout kube.Layout, pods []byte) []engine.Finding {
 	m, ok := layout.Pods.Component(kube.Etcd)
 	if !ok {
@@ -31,6 +32,9 @@ func LostMembers(ctx context.Context, p engine.Probe, layout kube.Layout, pods [
 	etcdctl := func(verb string, one kube.EtcdMember) string { return etcdctlLine(m, "member", verb, one.ID) }
 	healthy, voters := 0, 0
 	for _, one := range members {
+		if alarm := alarmIn(one.Problem); alarm != noAlarm {
+			return []engine.Finding{describeAlarm(ctx, p, layout, m, alarm)}
+		}
 		if !one.Learner {
 			voters++
 		}
@@ -64,9 +68,10 @@ func LostMembers(ctx context.Context, p engine.Probe, layout kube.Layout, pods [
 
 // etcdctlLine returns the command with which a person runs etcdctl on the host of a member.
 func etcdctlLine(m kube.Manifest, words ...string) string {
-	argv := m.EtcdctlArgv(m.ClientURL(), words...)
+	isOnlyForCertbook := func(flag string) bool { return flag == "--write-out=json" || strings.Contains(flag, "-timeout=") }
+	argv := append(slices.DeleteFunc(m.EtcdctlArgv(m.ClientURL()), isOnlyForCertbook), words...)
 	if m.Unit == "" {
-		argv = append([]string{"kubectl", "-n", "kube-system", "exec", "etcd-" + m.Args.Value("name"), "--"}, argv...)
+		argv = append([]string{"kubectl", "--kubeconfig", kubeapi.AdminConf, "-n", "kube-system", "exec", "etcd-" + m.Args.Value("name"), "--"}, argv...)
 	}
 	if slices.ContainsFunc(argv, func(word string) bool { return !plainWord.MatchString(word) }) { // a malicious manifest could make users run something else
 		return "ETCDCTL_API=3 etcdctl " + strings.Join(words, " ")

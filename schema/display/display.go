@@ -105,11 +105,17 @@ func Errors(errs []error) string {
 // Wrap breaks a text into lines of at most width columns. It breaks only at spaces, and not
 // within single quotes, which messages put around commands. So a longer word or command has a
 // longer line. All lines but the first start with indent spaces, and the first is taken to start
-// at column indent. With a width of 0 it breaks nothing.
+// at column indent. With a width of 0 it breaks no prose.
 //
 // It is for prose. Print a command that people may copy on a line of its own, unbroken:
 // terminals join the parts again when they copy a line that was too long for them.
+//
+// A text may end with a list of commands, as in "run these: 'a ; b'". At any width, each of them gets a line.
 func Wrap(s string, width, indent int) string {
+	if prose, commands := cutCommandList(s); commands != nil {
+		newLine := "\n" + strings.Repeat(" ", indent)
+		return Wrap(prose, width, indent) + newLine + strings.Join(commands, newLine)
+	}
 	if width <= 0 {
 		return s
 	}

@@ -56,3 +56,12 @@ func TestWrap(t *testing.T) {
 	require.Equal(t, "run\n'certbook plan',\nthen the host's\n('a b' too)", Wrap("run 'certbook plan', then the host's ('a b' too)", 15, 0), "nor a command")
 	require.Equal(t, "größe x", Wrap("größe x", 7, 0), "characters are counted, not bytes")
 }
+
+func TestWrapGivesEachCommandOfAListALine(t *testing.T) {
+	for _, width := range []int{0, 20} {
+		require.Equal(t, "free etcd's space:\n  a=$(a very long command)\n  b \"$a\"", Wrap(`free etcd's space: 'a=$(a very long command) ; b "$a"'`, width, 2))
+	}
+	for _, text := range []string{`run: 'a; b'`, `run: 'echo "a ; b"'`, `run: 'a ; b', and wait`, `a ; b: 'c'`} {
+		require.Equal(t, text, Wrap(text, 0, 2))
+	}
+}

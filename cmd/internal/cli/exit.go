@@ -132,13 +132,15 @@ func isNextStep(line string) bool {
 }
 
 // wrapNextSteps gives the command of certbook at the end of a long step a line of its own. Any other step may have
-// a command anywhere, so it stays as it is.
+// a command anywhere, so only a list of commands at its end is broken.
 func wrapNextSteps(lines []string, width int) []string {
 	for i, line := range lines {
 		label, step, _ := strings.Cut(line, " ")
 		indent := display.Width(label) + 1
 		if isNextStep(line) && endsWithCommand().MatchString(step) {
 			lines[i] = label + " " + display.Fix(step, width, indent)
+		} else if isNextStep(line) {
+			lines[i] = display.Wrap(line, 0, indent)
 		}
 	}
 	return lines

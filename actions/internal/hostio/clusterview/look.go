@@ -110,7 +110,9 @@ const late = 30 * time.Second
 // addSilent finds the nodes that no longer report. Leases are small, nodes are not, and only the node
 // tells a silent kubelet from a slow clock or a lease that was left behind.
 func addSilent(ctx context.Context, v *trust.View, p engine.Probe, l kube.Layout, leases []kube.Lease, now time.Time) error {
-	return addNodes(ctx, v, p, l, slices.DeleteFunc(slices.Clone(leases), func(l kube.Lease) bool { return now.Sub(l.Renewed) <= late }), now)
+	leases = slices.DeleteFunc(slices.Clone(leases), func(l kube.Lease) bool { return now.Sub(l.Renewed) <= late })
+	v.HasLateLease = len(leases) > 0
+	return addNodes(ctx, v, p, l, leases, now)
 }
 
 const (

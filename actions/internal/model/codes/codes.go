@@ -55,6 +55,7 @@ const (
 	WorkerEmpty       = "worker-empty"       // A worker has no Kubernetes files, as after kubeadm reset.
 	EtcdAlone         = "etcd-alone"         // This node is repaired, but etcd has no quorum until the other members are back.
 	BalancerDown      = "balancer-down"      // The API server works, but not through the load balancer or virtual IP.
+	EtcdAlarm         = "etcd-alarm"         // etcd has raised the NOSPACE or CORRUPT alarm, because its database is full or damaged.
 	Kubeadm           = "kubeadm"            // kubeadm is missing, does not match the cluster's version, or is currently running.
 )
 

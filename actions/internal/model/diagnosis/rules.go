@@ -50,6 +50,7 @@ var rules = map[string]rule{
 	codes.Kubeadm:           {treatment: obstacle},
 	codes.ManifestMissing:   {treatment: obstacle},
 	codes.ManifestDuplicate: {treatment: obstacle},
+	codes.EtcdAlarm:         {treatment: obstacle, isSymptom: earlierHostReportsIt},
 	codes.ManifestParked:    {treatment: obstacle, isSymptom: historyKnowsMore},
 
 	codes.KubeletStopped:   {treatment: failure, isSymptom: runStartsKubelet},
@@ -69,6 +70,10 @@ var rules = map[string]rule{
 	codes.TokenRefused:         {isSymptom: filesExplainRefusal}, // Its step names the hosts, and its advice does not.
 	codes.AggregatedAPIRefused: {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
 	codes.KubeletRefused:       {treatment: refusal, at: byHand, isSymptom: kubeletLacksCertificate},
+
+	// A Secret is updated once for the cluster. A copy of an etcd client has the name of an action as its code.
+	codes.SecretCopy: {treatment: refusal, at: byHand},
+	"preflight":      {treatment: refusal, at: byHand},
 
 	codes.WorkerSilent:         {isSymptom: workerCannotReport},
 	codes.MasterNotChecked:     {isSymptom: masterIsKnown},

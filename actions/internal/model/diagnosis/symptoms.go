@@ -18,6 +18,11 @@ func renewalReplacesCopy(c *cluster, _ Host, f engine.Finding) bool {
 	return f.OnlyDue && slices.ContainsFunc(c.hosts, Host.hasWorkForRenewal)
 }
 
+// earlierHostReportsIt reports whether another host has the step for a problem that is fixed once for the cluster.
+func earlierHostReportsIt(c *cluster, h Host, f engine.Finding) bool {
+	return c.namesOf(func(other Host) bool { return other.has(f.Code) })[0] != h.Name
+}
+
 // masterIsNotDone reports whether it is too early to say that the master is done, and that the others are not in the inventory.
 func masterIsNotDone(c *cluster, h Host, _ engine.Finding) bool {
 	return h.hasFileToMend() || c.leftOut() > 0
@@ -50,10 +55,11 @@ func masterCannotReport(c *cluster, _ Host, _ engine.Finding) bool {
 	return c.cannotRun() || awaitsOwnRepair || c.has(codes.BalancerDown, codes.MasterEmpty)
 }
 
-// workerCannotReport reports whether a worker has a problem that no run removes, or the load balancer is down.
+// workerCannotReport reports whether a worker has a problem that no run removes, the load balancer is down, or
+// etcd accepts no writes.
 func workerCannotReport(c *cluster, _ Host, _ engine.Finding) bool {
 	needsPerson := func(h Host) bool { return h.isWorker() && (h.hasObstacle || h.awaitsPerson || h.has(codes.CADamaged)) }
-	return c.has(codes.BalancerDown) || slices.ContainsFunc(c.hosts, needsPerson)
+	return c.has(codes.BalancerDown, codes.EtcdAlarm) || slices.ContainsFunc(c.hosts, needsPerson)
 }
 
 // masterIsKnown reports whether the master that was not checked has a step of its own.

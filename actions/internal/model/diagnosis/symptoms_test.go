@@ -58,3 +58,22 @@ func TestRepairWaitsForWhatMayGoAway(t *testing.T) {
 	require.Zero(t, patience(codes.BalancerDown, runWith(codes.BalancerDown)), "the run has waited")
 	require.Zero(t, patience(codes.Swap))
 }
+
+func TestAlarmExplainsSilentNodesAndComesFirst(t *testing.T) {
+	hosts := (&world{masters: []*machine{{name: "m1", due: true}, {name: "m2"}, {name: "m3"}}}).observe()
+	for i, h := range hosts {
+		hosts[i].Findings = append(h.Findings, finding(codes.EtcdAlarm, advice.Manual("compact on "+h.Name)),
+			finding(codes.WorkerSilent, advice.Run(advice.Kubelets)), finding(codes.MasterSilent, advice.Manual("wait")))
+	}
+	require.Equal(t, []string{"person: compact on m1", "routine: certbook run renew"}, firstSteps(Diagnose(hosts, Circumstances{})))
+}
+
+func TestSecretIsUpdatedOnceForAllMasters(t *testing.T) {
+	for _, code := range []string{codes.SecretCopy, "preflight"} {
+		hosts := (&world{masters: []*machine{{name: "m1"}, {name: "m2"}, {name: "m3"}}}).observe()
+		for i := range hosts {
+			hosts[i].Findings = []engine.Finding{finding(code, advice.Manual("patch it"))}
+		}
+		require.Equal(t, []advice.Advice{advice.Manual("patch it")}, advice.Worded(Diagnose(hosts, Circumstances{}).Route))
+	}
+}

@@ -15,6 +15,8 @@ type View struct {
 	Untried []Untried `expr:"untried" doc:"the connections that a check could not try" json:"untried,omitempty"`
 
 	Warnings []string `expr:"warnings" examples:"[[the certificate of a webhook expires soon]]" doc:"current or upcoming failures that are not findings: webhooks, copies in Secrets, a missing API server" json:"warnings,omitempty"`
+
+	HasLateLease bool `json:"-"` // Some kubelet has missed a few renewals of its lease, and may not count as silent yet.
 }
 
 // Untried is a connection of which nobody knows whether it works.

@@ -48,7 +48,7 @@ func damageIn(found overview.Overview) (list []damage) {
 // outageCodes are those of the findings with which a check says that something does not work, or does not answer.
 var outageCodes = []string{
 	"runtime-down", "kubelet-failing", "component-failing", "process-down", "manifest-parked", "manifest-duplicate",
-	"api-down", "balancer-down", "etcd-alone", "master-silent", "worker-silent", "partially-examined",
+	"api-down", "balancer-down", "etcd-alone", "etcd-alarm", "master-silent", "worker-silent", "partially-examined",
 }
 
 // outagesIn returns these findings. They only count against a change if they are new, since a large cluster always
