@@ -36,6 +36,7 @@ need pgrep procps
 need git-shell git
 need systemd-analyze systemd
 need jq jq
+need cmark cmark
 need age age
 need curl curl
 need python3 python3

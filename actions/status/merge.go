@@ -170,7 +170,7 @@ func (c Cluster) faultsOfTimer() []string {
 	if !hasTimerFailed || isErrorOfHost {
 		return c.Faults
 	}
-	return union(c.Faults, display.Message("the last run could not start: %s", display.Short(display.Line(c.Error), maxLine)))
+	return union(c.Faults, display.Message("the last run could not start: %s", shortLine(c.Error)))
 }
 
 // hasRecordOf reports whether the certificates of a master are known. It may be named by its node. An earlier record

@@ -13,11 +13,14 @@ import (
 	"certbook/engine/notify"
 	"certbook/schema/advice"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 const (
 	most    = 8   // hosts that a line names, and problems that a message has
 	maxLine = 500 // characters; services reject or cut long messages, whoever has made them long
+
+	maxLineWithCommand = 4 * maxLine
 )
 
 // Message returns the message about a run or check that has just ended, or nil if there is nothing
@@ -112,13 +115,13 @@ func (c Cluster) details(ran bool) string {
 	line := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
 	failures := slices.Concat(strings.Split(c.Error, "\n"), c.Faults, c.hostErrors())
 	for _, problem := range failures[:min(len(failures), most)] {
-		line("%s", display.Short(display.Line(c.completed(strings.TrimSpace(problem))), maxLine))
+		line("%s", withCommandLines(shortLine(c.completed(strings.TrimSpace(problem)))))
 	}
 	if more := len(failures) - most; more > 0 {
 		line("and %s more", display.Count(more, "line"))
 	}
 	for _, next := range c.Next {
-		line("next: %s", display.Line(c.completed(next)))
+		line("next: %s", withCommandLines(c.completed(next)))
 	}
 	if sentence := c.overview().Sentence(); sentence != "" {
 		line("%s", sentence)
@@ -126,7 +129,7 @@ func (c Cluster) details(ran bool) string {
 	list := c.attention()
 	for _, p := range list[:min(len(list), most)] {
 		p.What, p.Cure = c.completed(p.What), c.completed(p.Cure)
-		line("%s: %s\n    %s", display.Names(p.hosts, most), display.Short(display.Line(p.What), maxLine), p.fix())
+		line("%s: %s\n    %s", display.Names(p.hosts, most), shortLine(p.What), p.fix())
 	}
 	if more := len(list) - most; more > 0 {
 		line("and %s more", display.Count(more, "problem"))
@@ -135,7 +138,7 @@ func (c Cluster) details(ran bool) string {
 		text.WriteString(c.warningsText(c.Warnings))
 	}
 	for _, reason := range c.Postponed[:min(len(c.Postponed), most)] {
-		line("not now: %s", display.Short(display.Line(reason), maxLine))
+		line("not now: %s", shortLine(reason))
 	}
 	if open := c.Open(""); open != nil {
 		line("\nas seen from %s:\n%s", display.Line(c.Machine), c.completed(strings.Join(open, "\n")))
@@ -150,7 +153,7 @@ func (c Cluster) details(ran bool) string {
 // warningsText returns the lines about the warnings of a run.
 func (c Cluster) warningsText(warnings []string) (text string) {
 	for _, warning := range warnings[:min(len(warnings), most)] {
-		text += "warning: " + display.Short(display.Line(c.completed(warning)), maxLine) + "\n"
+		text += "warning: " + shortLine(c.completed(warning)) + "\n"
 	}
 	if more := len(warnings) - most; more > 0 {
 		text += c.completed(display.Message("and %s more, which 'certbook report' shows", display.Count(more, "warning"))) + "\n"
@@ -163,10 +166,30 @@ func (c Cluster) completed(text string) string { return c.readerScope().Text(dis
 
 // fix returns how to fix the problem. It is never cut, because it may be a command.
 func (p problem) fix() string {
-	if len(p.Cure) > 4*maxLine {
+	if len(p.Cure) > maxLineWithCommand {
 		return "'certbook status' says how to fix it"
 	}
-	return display.Line(p.Cure)
+	return withCommandLines(p.Cure)
+}
+
+// withCommandLines returns a text as one line. A list of commands at its end follows on indented lines.
+func withCommandLines(text string) string { return display.Wrap(display.Line(text), 0, 4) }
+
+// commandStart matches the beginning of a command in single quotes, or of a command of certbook.
+var commandStart = lazy.Regexp(`(^|[ (])('\S|(sudo )?\S*certbook [a-z])`)
+
+// shortLine returns a text as one line of limited length. It never ends inside a command, because half a command is
+// another command.
+func shortLine(text string) string {
+	text = display.Line(text)
+	command := commandStart().FindStringIndex(text)
+	switch {
+	case command == nil:
+		return display.Short(text, maxLine)
+	case len(text) <= maxLineWithCommand:
+		return text
+	}
+	return display.Short(text[:command[0]]+" ...", maxLine)
 }
 
 // outcome says how a run or check ended.

@@ -195,6 +195,19 @@ func TestLongMessages(t *testing.T) {
 	require.NotContains(t, m.Text, "rm x", "half a command is another command")
 }
 
+func TestMessagesHaveWholeCommandsOrNone(t *testing.T) {
+	for _, format := range []string{"it is old; run '%s'; then restart", "it is old: certbook run %s"} {
+		for length, want := range map[int]int{700: 700, 7000: 0} {
+			text := strings.Replace(format, "%s", strings.Repeat("#", length), 1)
+			for _, c := range []Cluster{{Warnings: []string{text}}, {Error: text}, {Postponed: []string{text}}} {
+				require.Contains(t, c.details(true), "it is old")
+				require.Equal(t, want, strings.Count(c.details(true), "#"))
+			}
+		}
+	}
+	require.Contains(t, Cluster{Error: "it is full: 'compact ; defrag'"}.details(true), "it is full:\n    compact\n    defrag")
+}
+
 // TestKeepsWhatWasNotChecked completes what is known with earlier checks of other hosts.
 func TestKeepsWhatWasNotChecked(t *testing.T) {
 	s := Store(t.TempDir())

@@ -5,6 +5,7 @@ package notify
 import (
 	"encoding/json"
 	"fmt"
+	"html"
 	"io"
 	"net"
 	"net/http"
@@ -72,4 +73,23 @@ func TestMailOfAnotherUser(t *testing.T) {
 	require.ErrorContains(t, send(""), "Permission denied")
 	require.NoError(t, send(page(t)))
 	require.FileExists(t, dir+"/queued")
+}
+
+// TestCommandsSurviveMarkdown lets the reference implementation of CommonMark render what a chat gets.
+func TestCommandsSurviveMarkdown(t *testing.T) {
+	if _, err := exec.LookPath("cmark"); err != nil {
+		t.Skip("there is no cmark")
+	}
+	m := message
+	m.Text = "the title\n\nfirst line\n" + `warning: run 'awk "/^ *a/ {sub(/: .*/, \": \" new[\$1])} 1" <in && printf "{\"data\":{}}"'`
+	url, got := server(t)
+	require.NoError(t, recipe(t, "slack", url).send(t.Context(), m))
+	var post struct{ Text string }
+	require.NoError(t, json.Unmarshal(got()[0].body, &post))
+
+	render := exec.CommandContext(t.Context(), "cmark")
+	render.Stdin = strings.NewReader(post.Text)
+	rendered, err := render.Output()
+	require.NoError(t, err)
+	require.Equal(t, "<pre><code>"+m.Text+"\n</code></pre>\n", html.UnescapeString(string(rendered)))
 }

@@ -170,7 +170,7 @@ func page(t *testing.T) string {
 func recipe(t *testing.T, word, url string) *Channel {
 	t.Helper()
 	_, block, _ := strings.Cut(page(t), "```yaml\nversion: 1\nchannels:\n")
-	block, _, _ = strings.Cut(block, "```")
+	block, _, _ = strings.Cut(block, "\n```")
 	for _, channel := range config(t, "%s", block).Channels {
 		if strings.Contains(channel.Webhook.Value, word) {
 			channel.Webhook.Value = url
@@ -191,8 +191,9 @@ func TestLimitsOfChats(t *testing.T) {
 			require.NoError(t, recipe(t, service, url).send(t.Context(), long))
 			require.LessOrEqual(t, len(got()[0].body), most.request, service)
 			var text string
-			require.NoError(t, json.Unmarshal(regexp.MustCompile(`"the title[^"]*"`).Find(got()[0].body), &text))
+			require.NoError(t, json.Unmarshal(regexp.MustCompile(`"[^"]*the title\\n[^"]*"`).Find(got()[0].body), &text))
 			require.LessOrEqual(t, len(text), most.text, service)
+			text = strings.Trim(text, "`\n") // A recipe may put it into a code block.
 			require.Regexp(t, `^the title\n\n(m1: .{100}\n    rm -r /one/two\n)+\nto finish the run: certbook resume 1\n\n\(shortened; .*\)$`, text)
 		}
 	}

@@ -251,7 +251,7 @@ func TestDocumentedChannels(t *testing.T) {
 	url, got := server(t)
 	n := 0
 	for _, block := range strings.Split(string(page), "```yaml\n")[1:] {
-		block, _, _ = strings.Cut(block, "```")
+		block, _, _ = strings.Cut(block, "\n```")
 		if !strings.Contains(block, "\nchannels:\n") {
 			continue
 		}

@@ -30,7 +30,7 @@ var neighbors = map[string]string{
 }
 
 var (
-	yamlBlock   = regexp.MustCompile("(?s)```yaml\n(.*?)```")
+	yamlBlock   = regexp.MustCompile("(?ms)```yaml\n(.*?)^ *```")
 	varsSection = regexp.MustCompile(`(?m)^vars:((?:\n  .*)+)`)
 )
 
