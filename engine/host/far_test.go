@@ -286,7 +286,7 @@ func TestManyThroughABastion(t *testing.T) {
 	all.Wait()
 	log, err := os.ReadFile(bastion.Log)
 	require.NoError(t, err)
-	require.Contains(t, string(log), "MaxStartups", "somebody was turned away")
+	require.Regexp(t, "Max[Ss]tartups", string(log), "somebody was turned away")
 }
 
 // TestJumpHostHasItsOwnKey: the inventory contains the key for the machine, the ssh
