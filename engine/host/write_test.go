@@ -48,6 +48,15 @@ func TestWriteFailures(t *testing.T) {
 	}
 }
 
+// TestWriteCleansUpDespiteASignal has a signal that arrives while a failed write removes its temporary files.
+func TestWriteCleansUpDespiteASignal(t *testing.T) {
+	h, root := tampered(t, "rm", `kill -s TERM $PPID $$; exec /bin/rm "$@"`)
+	require.Error(t, h.WriteFile(t.Context(), "/f", []byte("x"), engine.FileOptions{Save: "/usr/local/bin/rm/below-a-file"}))
+	left, err := filepath.Glob(root + "/.certbook*")
+	require.NoError(t, err)
+	require.Empty(t, left)
+}
+
 // TestFileTimeIsRenameTime: a file gets the time at which it is renamed. A process that
 // started while it was written to a slow disk has read the old one.
 func TestFileTimeIsRenameTime(t *testing.T) {

@@ -45,10 +45,15 @@ clean() {
 	[ -z "$aside" ] || rm -rf -- $aside
 	aside=
 }
-trap clean EXIT
-trap 'exit 129' HUP
-trap 'exit 130' INT
-trap 'exit 143' TERM
+# A cancelled write loses its input and gets a signal at about the same time. The signal must not end rm.
+finish() {
+	trap '' HUP INT TERM
+	clean
+}
+trap finish EXIT
+trap 'finish; exit 129' HUP
+trap 'finish; exit 130' INT
+trap 'finish; exit 143' TERM
 
 labels=
 while read -r kind type; do
