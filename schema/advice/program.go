@@ -67,7 +67,7 @@ func isThisProgram(typed string) bool {
 	if errFound != nil || errRunning != nil {
 		return false
 	}
-	foundFile, errFound := os.Stat(found)
+	foundFile, errFound := os.Stat(found) // #nosec G703 -- The user has typed this path, and the file is not opened.
 	runningFile, errRunning := os.Stat(running)
 	return errFound == nil && errRunning == nil && os.SameFile(foundFile, runningFile)
 }

@@ -42,8 +42,8 @@ PLAYBOOK selects a task other than renew: the name of a shipped playbook
 
 PLAN is a file from 'certbook plan --out'. It is run with the flags that it was
 made with, if the run would change exactly what the plan says; otherwise run
-says what has changed since, and does nothing. To run a plan from another machine,
-give its playbook, inventory and variables again, and add --expect FILE.
+says what has changed since, and does nothing. To run a plan from another
+machine, give its playbook, inventory and variables, and add --expect FILE.
 
 A run that changes something locks its hosts first, and fails if another run has
 locked one of them ('certbook locks' lists the locks).
