@@ -149,17 +149,18 @@ func Privileged(l Layout, f Found) (what, cure string) {
 	if !kubeadmCanRegroup || !hasMastersGroup {
 		return "", ""
 	}
+	const kubectl = "kubectl --kubeconfig " + ConfigDir + "/admin.conf" // root may have no kubeconfig of its own.
 	switch f.Name {
 	case catalog.APIToKubelet:
 		// In later patch releases, kubeadm uses no group, and init and upgrade create this
 		// binding.
 		const binding = "clusterrolebinding kubeadm:apiserver-kubelet-client"
-		cure = fmt.Sprintf("(kubectl get %s || kubectl create %s --clusterrole=system:kubelet-api-admin --user=%s) && "+
+		cure = fmt.Sprintf("("+kubectl+" get %s || "+kubectl+" create %s --clusterrole=system:kubelet-api-admin --user=%s) && "+
 			"mv %s %s /root/ && kubeadm init phase certs %s --cert-dir %s", binding, binding, kubeletClient, f.Path, f.KeyPath, f.Name, l.CertificatesDir)
 	case catalog.AdminConf: // A new one does not work without the binding.
-		cure = fmt.Sprintf("kubectl get clusterrolebinding %s && "+
-			"kubectl -n kube-system get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >/root/kubeadm.yaml && "+
-			"mv %s /root/ && kubeadm init phase kubeconfig admin --config /root/kubeadm.yaml", adminsGroup, f.Path)
+		cure = fmt.Sprintf(kubectl+" get clusterrolebinding %s && "+
+			kubectl+" -n kube-system get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >/root/certbook-kubeadm.yaml && "+
+			"mv %s /root/ && kubeadm init phase kubeconfig admin --config /root/certbook-kubeadm.yaml", adminsGroup, f.Path)
 	default:
 		return "", ""
 	}

@@ -57,7 +57,8 @@ func TestPrivilegedGroups(t *testing.T) {
 	h.pair("/etc/kubernetes/pki/apiserver-kubelet-client", kubetest.Issue(t, h.ca, kubetest.Leaf(t, "kube-apiserver-kubelet-client", "system:masters")))
 	what, cure := told()
 	require.Contains(t, what, "/etc/kubernetes/pki/apiserver-kubelet-client.crt has the group system:masters")
-	require.Equal(t, "(kubectl get clusterrolebinding kubeadm:apiserver-kubelet-client || kubectl create clusterrolebinding kubeadm:apiserver-kubelet-client "+
+	require.Equal(t, "(kubectl --kubeconfig /etc/kubernetes/admin.conf get clusterrolebinding kubeadm:apiserver-kubelet-client || "+
+		"kubectl --kubeconfig /etc/kubernetes/admin.conf create clusterrolebinding kubeadm:apiserver-kubelet-client "+
 		"--clusterrole=system:kubelet-api-admin --user=kube-apiserver-kubelet-client) && mv /etc/kubernetes/pki/apiserver-kubelet-client.crt /etc/kubernetes/pki/apiserver-kubelet-client.key /root/ && "+
 		"kubeadm init phase certs apiserver-kubelet-client --cert-dir /etc/kubernetes/pki", cure)
 
@@ -70,7 +71,7 @@ func TestPrivilegedGroups(t *testing.T) {
 	h.put("/etc/kubernetes/admin.conf", kubetest.Kubeconfig("https://172.30.0.10:6443", h.ca, kubetest.Issue(t, h.ca, kubetest.Leaf(t, "kubernetes-admin", "system:masters")), kubeconfig.Redacted))
 	what, cure = told()
 	require.Contains(t, what, "/etc/kubernetes/admin.conf has the group system:masters")
-	require.Regexp(t, `^kubectl get clusterrolebinding kubeadm:cluster-admins && .* && mv /etc/kubernetes/admin.conf /root/ && kubeadm init phase kubeconfig admin --config /root/kubeadm.yaml$`, cure)
+	require.Regexp(t, `^kubectl --kubeconfig /etc/kubernetes/admin.conf get clusterrolebinding kubeadm:cluster-admins && .* && mv /etc/kubernetes/admin.conf /root/ && kubeadm init phase kubeconfig admin --config /root/certbook-kubeadm.yaml$`, cure)
 }
 
 // TestCure says what a renewal does not fix.
