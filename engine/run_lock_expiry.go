@@ -13,8 +13,9 @@ import (
 // it, so the run renews it through any of them. If it expires all the same, the run warns, and takes it again before
 // it turns to the next hosts.
 //
-// The run continues if that fails too, as it does if no API server answers at its start. The next hosts may be those on
-// which it has to start the API servers, and the locks on the hosts still keep other runs away from them.
+// If another run has taken the Lease by then, this run stops. If still no API server answers, it continues, as it would
+// at its start. The next hosts may be those on which it has to start the API servers, and the locks on the hosts still
+// keep other runs away from them.
 
 // expiringLocker is a RunLocker whose lock expires, and can be renewed and released through any control-plane node.
 type expiringLocker interface {
@@ -39,7 +40,7 @@ func (s *stepRun) otherControlPlaneNodes() (nodes []Host) {
 
 // renewThroughAnyHost tries one host after the other. It only returns an error if the lock belongs to somebody else.
 func (k *heldRunLock) renewThroughAnyHost(ctx context.Context, lock expiringLocker) error {
-	var whyNot error
+	var firstFailure error
 	for i, host := range k.hosts {
 		started := k.s.Now()
 		limited, cancel := context.WithTimeout(ctx, renewTimeout)
@@ -48,17 +49,17 @@ func (k *heldRunLock) renewThroughAnyHost(ctx context.Context, lock expiringLock
 		if err != nil {
 			return err
 		}
-		lasts, err := lock.ExtendedBy()
+		lasts, err := lock.ExtendedBy() // Renew has no error for a lock that it could not reach.
 		if err == nil {
-			k.warnIfExpired(cmp.Or(whyNot, k.whyNotRenewed))
+			k.warnIfExpired(cmp.Or(firstFailure, k.whyNotRenewed)) // This renewal may have come too late.
 			k.noteRenewal(started.Add(lasts))
 			k.hosts[0], k.hosts[i] = host, k.hosts[0] // The next renewal begins with the host that has worked.
 			return nil
 		}
-		whyNot = cmp.Or(whyNot, err)
+		firstFailure = cmp.Or(firstFailure, err)
 	}
 	if ctx.Err() == nil {
-		k.whyNotRenewed = whyNot
+		k.whyNotRenewed = firstFailure
 	}
 	k.warnIfExpired(k.whyNotRenewed)
 	return nil

@@ -32,12 +32,13 @@ func (a Adviser) WarnOfWorkers(rep *engine.Report, workers []string) {
 	master := hosts[i]
 	notDue := a.workersWithTimeLeft(*master.Expiry, rep.Run.Started)
 	unknown := slices.DeleteFunc(slices.Clone(workers), func(name string) bool { return rep.Hosts[name] != nil || slices.Contains(notDue, name) })
+	clusterHasMoreWorkers := master.Cluster.Workers > max(len(workers), len(notDue)) // Neither the inventory nor the status has them.
 
 	warning := engine.Finding{Code: "workers-not-checked", Warning: true, OnlyDue: true}
 	switch {
 	case len(unknown) > 0:
 		warning.What = display.Message("kubelet.crt was due here, and probably is on the workers too, which this run did not check: %s", display.Names(unknown, 8))
-	case master.Cluster.Workers > max(len(workers), len(notDue)):
+	case clusterHasMoreWorkers:
 		warning.What = display.Message("kubelet.crt was due here, and probably is on workers that this run was not given; " +
 			"name them in an inventory file, or as in -i m1,w1 --masters m1 --workers w1")
 	default:
@@ -53,7 +54,7 @@ func hasReplacedDueKubelet(steps []*engine.StepReport) bool {
 	isOld := func(c certs.Certificate) bool {
 		return c.Name == kubeletServer && (c.Due || c.State == string(kube.Expired))
 	}
-	wasOld := false
+	wasOld := false // An earlier step than the renewal has checked the certificate.
 	for _, step := range steps {
 		expiry, _ := step.Outputs.(certs.Expiry) // The other steps have no certificates.
 		wasOld = wasOld || slices.ContainsFunc(expiry.Certificates, isOld)
@@ -66,10 +67,10 @@ func hasReplacedDueKubelet(steps []*engine.StepReport) bool {
 
 // workersWithTimeLeft returns the workers in a master's cluster whose serving certificate is not due, according to the status.
 func (a Adviser) workersWithTimeLeft(master certs.Expiry, now time.Time) (names []string) {
-	before, _ := schema.ParseDuration(master.DueWithin) // A check has written it.
+	dueWithin, _ := schema.ParseDuration(master.DueWithin) // A check has written it.
 	hasTimeLeft := func(c certs.Certificate) bool {
 		end, _ := time.Parse(time.RFC3339, c.NotAfter) // It is zero for a damaged file.
-		return c.Name == kubeletServer && end.After(now.Add(before.Std()))
+		return c.Name == kubeletServer && end.After(now.Add(dueWithin.Std()))
 	}
 	hasSameCAs := func(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.CAs == master.CAs }
 	clusters, _ := status.In(string(a.Runs)).All() // Without a record, the workers are unknown.
@@ -78,7 +79,7 @@ func (a Adviser) workersWithTimeLeft(master certs.Expiry, now time.Time) (names 
 			continue
 		}
 		for _, h := range cluster.Hosts {
-			isWorker := h.Expiry != nil && h.Expiry.CAs == ""
+			isWorker := h.Expiry != nil && h.Expiry.CAs == "" // Only a master has a fingerprint of its CAs.
 			if isWorker && slices.ContainsFunc(h.Expiry.Certificates, hasTimeLeft) {
 				names = append(names, h.Host)
 			}

@@ -101,11 +101,11 @@ func refusalOf(leaf *x509.Certificate, hasBundle bool, err error) WebhookFault {
 }
 
 func replaceCertificate() string {
-	return display.Message("give it a new certificate in the way of its add-on, and restart it")
+	return display.Message("give it a new certificate as its add-on's documentation describes, and restart it")
 }
 
 func replaceCA() string {
-	return display.Message("renew its CA in the way of its add-on, and update its caBundle")
+	return display.Message("renew its CA as its add-on's documentation describes, and update its caBundle")
 }
 
 func usesSHA1(c *x509.Certificate) bool {
@@ -151,9 +151,9 @@ func WebhookWarnings(problems []WebhookProblem, most int) (warnings []string) {
 		names[p] = append(names[p], name)
 	}
 	for _, g := range groups[:min(len(groups), most)] {
-		effect := display.Message("with failurePolicy Fail, the requests that it should judge then fail (failed calling webhook)")
+		effect := display.Message("with failurePolicy Fail, the matching API requests then fail (failed calling webhook)")
 		if g.IsIgnored {
-			effect = display.Message("with failurePolicy Ignore, the requests that it should judge then pass unchecked")
+			effect = display.Message("with failurePolicy Ignore, the matching API requests then pass unchecked")
 		}
 		warnings = append(warnings, display.Message("webhook %s of %s, at %s: %s; %s; %s",
 			display.Names(names[g], mostNames), trust.Clip(g.Owner), trust.Clip(g.Server), g.Fault.What, effect, g.Fault.Fix))
