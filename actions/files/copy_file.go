@@ -457,7 +457,10 @@ func (a *CopyFile) mergeProblem(ctx context.Context, p engine.Probe, src source,
 	case errors.Is(err, kubeconfig.ErrNoUser) && a.User != "":
 		return "", fmt.Errorf("user: %s has no entry %q%s", d.path, a.User, schema.Suggest(a.User, usersIn(have.Data)))
 	case errors.Is(err, kubeconfig.ErrNoUser):
-		return "", &replaced.Problem{What: display.Message("%s has no certificate of this cluster's administrator, and was not changed", d.path), Cure: display.Message("if it should be a copy of %s, %s", a.Src, a.byHand(d))}
+		return "", unrelatedKubeconfig{&replaced.Problem{
+			What: display.Message("%s has no certificate of this cluster's administrator, and was not changed", d.path),
+			Cure: display.Message("if it should be a copy of %s, %s", a.Src, a.byHand(d)),
+		}}
 	case err != nil:
 		return "", &replaced.Problem{What: d.path + ": " + err.Error(), Cure: a.byHand(d)}
 	case !bytes.Equal(merged, have.Data):

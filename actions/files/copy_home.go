@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -42,6 +43,10 @@ func (a *CopyFile) each(ctx context.Context, p engine.Probe, do func(context.Con
 				return nil, err
 			}
 			f = failedCopy(user, err)
+			onlyUpdatesCopies := user != "" && !a.Create
+			if onlyUpdatesCopies && errors.As(err, new(unrelatedKubeconfig)) {
+				f.Code = codes.KubeconfigUnrelated
+			}
 			if a.failures == nil {
 				a.failures = map[string]engine.Finding{}
 			}
@@ -49,8 +54,14 @@ func (a *CopyFile) each(ctx context.Context, p engine.Probe, do func(context.Con
 		}
 		found = append(found, f)
 	}
-	return found, nil
+	return codes.MarkWarnings(found), nil
 }
+
+// unrelatedKubeconfig is the error for a kubeconfig that is not a copy of the source. Its owner may log in with OIDC, or
+// work on another cluster, so nothing fails if it stays as it is.
+type unrelatedKubeconfig struct{ error }
+
+func (e unrelatedKubeconfig) Unwrap() error { return e.error }
 
 // failedCopy says why a copy was not made, and how to fix that.
 func failedCopy(user string, err error) engine.Finding {

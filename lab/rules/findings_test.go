@@ -28,6 +28,9 @@ The code also determines whether a finding is a problem or a warning:
   It changes the exit code, and the cluster needs attention in the status, the metrics, notifications and fleet reports.
 - A **warning** is advice. It is printed, and is among the findings in the JSON with the field "warning" set to true, but the cluster counts as healthy.
   Only the codes in the last table are warnings.
+
+Other warnings have no code, and are in the JSON lists named "warnings". They include those about
+[admission webhooks](reference/checks.md#webhooks-and-copies-in-secrets), which belong to add-ons and never change the exit code, even if a webhook is failing.
 `
 	for _, decl := range source.Decls {
 		group := decl.(*ast.GenDecl)

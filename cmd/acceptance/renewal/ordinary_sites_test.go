@@ -69,3 +69,15 @@ func TestOneWarningNamesTheLostFiles(t *testing.T) {
 	}
 	require.Contains(t, s.Ends(0, "plan"), "usual server: pki/front-proxy-client.crt, pki/etcd/healthcheck-client.crt; ")
 }
+
+func TestRootMayLogInWithAToken(t *testing.T) {
+	t.Parallel()
+	nodetest.NeedRoot(t)
+	s := clitest.NewSandbox(t, 200*nodetest.Day, func(root string) {
+		nodetest.Put(t, root+"/root/.kube/config", "kind: Config\nusers:\n- name: operator\n  user: {token: abc}\n", 0o600)
+	})
+	const unchanged = "/root/.kube/config has no certificate of this cluster's administrator"
+	require.Contains(t, s.Ends(0, "run", "--yes"), unchanged)
+	require.Empty(t, s.Ends(0, "run", "--unattended"))
+	require.Contains(t, s.Ends(3, "run", "--yes", "--set", "kubeconfig_users=[root]"), unchanged, "the user has asked for this copy")
+}

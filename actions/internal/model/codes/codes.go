@@ -83,5 +83,6 @@ const (
 const (
 	CertificatePrivileged = "certificate-privileged" // admin.conf or apiserver-kubelet-client.crt is in the system:masters group, which kubeadm no longer uses for them.
 	CertificateAbandoned  = "certificate-abandoned"  // A certificate expired more than 30 days ago, no component reads it, and other_certificates does not list it.
+	KubeconfigUnrelated   = "kubeconfig-unrelated"   // A renewal did not update root's kubeconfig, because it is not a copy of admin.conf. It may use OIDC, for example.
 	WorkersNotChecked     = "workers-not-checked"    // A run replaced an expiring kubelet.crt on the control plane, and did not check the workers, where it is often just as old.
 )
