@@ -85,7 +85,7 @@ race: ## run the command line's tests with the race detector, which make test-al
 
 bench: ## compare the speed of a check and of the engine with other tools; as root. HOSTS=500,1000 for more hosts
 	go run ./lab/kubeadm/build >/dev/null
-	go test -tags bench -count=1 -timeout 60m ./lab/bench -v $(if $(RUN),-run '$(RUN)')
+	go test -tags bench -count=1 -timeout 120m ./lab/bench -v $(if $(RUN),-run '$(RUN)')
 	go test -C $(FLEET) -tags full,bench -count=1 -timeout 60m -v -run '$(or $(RUN),^TestCostOfRollouts$$)' .
 
 bench-compare: ## compare the Go benchmarks with those of another commit; BASE=origin/main
