@@ -109,8 +109,7 @@ func TestLintCacheLosesNothing(t *testing.T) {
 // TestLintCacheSavesWork counts allocations, which unlike time do not depend on the load of the machine.
 func TestLintCacheSavesWork(t *testing.T) {
 	dir := t.TempDir()
-	cache := &launch.LintCache{}
-	allocations := func(store int) uint64 {
+	allocations := func(cache *launch.LintCache, store int) uint64 {
 		text := fmt.Sprintf("version: 1\nhosts: {s%d: {}}\ngroups: {masters: {hosts: [s%[1]d]}}\nvars: {add_sans: [api%[1]d]}\n", store)
 		inventory := writeDocument(t, dir, fmt.Sprint(store, ".yaml"), text)
 		var before, after runtime.MemStats
@@ -119,6 +118,11 @@ func TestLintCacheSavesWork(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		return after.Mallocs - before.Mallocs
 	}
-	first := allocations(1)
-	require.Less(t, allocations(2), first/10)
+	// The first lint fills the cache. It is not compared, because it also does work that a process does only once.
+	filled := &launch.LintCache{}
+	allocations(filled, 1)
+
+	// The cache saves about nine tenths. The limit leaves room for the race detector, with which sync.Pool reuses less.
+	withEmptyCache := allocations(&launch.LintCache{}, 2)
+	require.Less(t, allocations(filled, 2), withEmptyCache/7)
 }
