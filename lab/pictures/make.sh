@@ -46,7 +46,7 @@ termtosvg render "$work/animation.cast" "$pictures/run.svg" --template window_fr
 
 # The report is a single file, so the browser gets no network. As root, it only starts with --no-sandbox.
 unshare --net chromium --headless --no-sandbox --disable-background-networking --user-data-dir="$work/chromium" \
-	--hide-scrollbars --window-size=1000,1185 --force-device-scale-factor=1.5 \
+	--hide-scrollbars --window-size=1000,1235 --force-device-scale-factor=1.5 \
 	--screenshot="$work/report.png" "file://$work/report.html" 2>"$work/chromium.log" ||
 	fail "Chromium has failed; see $work/chromium.log"
 pngquant --force --strip --nofs --output "$pictures/report.png" 128 "$work/report.png"
