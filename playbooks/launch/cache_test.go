@@ -124,5 +124,5 @@ func TestLintCacheSavesWork(t *testing.T) {
 
 	// The cache saves about nine tenths. The limit leaves room for the race detector, with which sync.Pool reuses less.
 	withEmptyCache := allocations(&launch.LintCache{}, 2)
-	require.Less(t, allocations(filled, 2), withEmptyCache/7)
+	require.Less(t, allocations(filled, 2), withEmptyCache/8)
 }
