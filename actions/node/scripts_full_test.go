@@ -9,5 +9,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestKubeletReachesAPI, TestFirstTool, TestListWithoutTool, TestShowUnit, TestTurnedAway)
+	hosttest.EachShell(t, TestKubeletReachesAPI, TestFirstTool, TestListWithoutTool, TestShowUnit, TestShowUnitOnRHEL7, TestTurnedAway)
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -37,6 +38,20 @@ printf 'LoadState=loaded\nActiveState=active\nExecMainStartTimestampMonotonic=%s
 	require.WithinDuration(t, time.Now(), u.Started, 10*time.Second, "it has just begun")
 	_, err = ShowUnit(t.Context(), h, "etcd")
 	require.ErrorContains(t, err, "exit status 3")
+}
+
+func TestShowUnitOnRHEL7(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	standIn, err := os.ReadFile("../../lab/oldest/standins/systemctl")
+	require.NoError(t, err)
+	nodetest.Put(t, at("/usr/local/bin/systemctl"), string(standIn), 0o755)
+	nodetest.Put(t, at("/usr/bin/systemctl"), `#!/bin/sh
+printf '%s\n' LoadState=loaded ActiveState=active InvocationID=ab ExecMainStartTimestampMonotonic=1000
+`, 0o755)
+	u, err := ShowUnit(t.Context(), h, "kubelet")
+	require.NoError(t, err)
+	require.Equal(t, "active", u.Active)
+	require.Equal(t, "1000", u.Invocation, "the time of the start takes the place of its ID")
 }
 
 // TestTurnedAway reads the kubelet's logs of static pods.

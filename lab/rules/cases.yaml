@@ -352,7 +352,7 @@ docs/development/failures.md:
     tests: [engine/host TestLockWithoutSignOfLife]
     sources: [s78]
   - case: systemd is older than 232, and has no ID for each start of a unit.
-    tests: [actions/restart TestUnitsOldSystemd]
+    tests: [actions/restart TestUnitsOldSystemd, actions/node TestShowUnitOnRHEL7]
     sources: [s72]
   - case: The timer is installed on RHEL 7 or 8.
     tests: [engine/timer TestTimesOnOldSystemd]

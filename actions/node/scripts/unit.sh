@@ -4,6 +4,13 @@
 #
 #	unit.sh UNIT
 . ./uptime.sh
-systemctl show -p LoadState,ActiveState,SubState,UnitFileState,CanReload,InvocationID,ExecMainStartTimestampMonotonic -- "$1" || exit
+properties=$(systemctl show -p LoadState,ActiveState,SubState,UnitFileState,CanReload,InvocationID,ExecMainStartTimestampMonotonic -- "$1")
+status=$?
+
+# Red Hat's systemd 219 exits with 1 if it lacks one of the properties, but it prints the others.
+case $properties in
+*LoadState=*) printf '%s\n' "$properties" ;;
+*) exit $status ;;
+esac
 printf 'Uptime=%s\n' "$(kernel_uptime)"
 date +Now=%s.%N
