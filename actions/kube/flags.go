@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"certbook/actions/internal/model/unitfile"
 )
 
 // Args are the arguments of a command line, without the program.
@@ -96,14 +98,14 @@ func cutFlag(word, name string) (after string, ok bool) {
 }
 
 // maxWords is the maximum number of arguments; the rest of a command line is ignored.
-const maxWords = 4096
+const maxWords = unitfile.MaxWords
 
 // environmentArgs collects the flags in a systemd unit, a drop-in or an environment file such
 // as kubeadm-flags.env: KEY="--a=b --c=d" lines, Environment= and ExecStart= lines.
 // References to variables are ignored.
 func environmentArgs(data []byte) Args {
 	var args Args
-	for line := range unitLines(data) {
+	for line := range unitfile.Lines(data) {
 		words := flagsOfLine(line)
 		if len(args)+len(words) > maxWords {
 			break
@@ -115,8 +117,8 @@ func environmentArgs(data []byte) Args {
 
 // flagsOfLine returns the flags and their values in one line of such a file.
 func flagsOfLine(line string) (args Args) {
-	for _, quoted := range unitWords(line) {
-		for _, word := range unitWords(quoted) { // systemd also splits the value of a variable.
+	for _, quoted := range unitfile.Words(line) {
+		for _, word := range unitfile.Words(quoted) { // systemd also splits the value of a variable.
 			if i := strings.Index(word, "=--"); i >= 0 && !strings.HasPrefix(word, "-") { // The word is NAME=--flag.
 				word = word[i+1:]
 			}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/unitfile"
 	"certbook/actions/kube/input"
 
 	"gopkg.in/yaml.v3"
@@ -163,7 +164,7 @@ func commandArgs(command, args []string) Args {
 	words = words[:min(len(words), maxWords)]
 	runsScript := len(words) > 2 && strings.HasSuffix(words[0], "sh") && words[1] == "-c"
 	if runsScript {
-		return Args(unitWords(words[2]))
+		return Args(unitfile.Words(words[2]))
 	}
 	if len(command) > 0 {
 		words = words[1:]

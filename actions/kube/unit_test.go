@@ -1,13 +1,10 @@
 package kube
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubetest"
 )
 
@@ -105,19 +102,4 @@ func TestAUnitIsReadAsSystemdReadsIt(t *testing.T) {
 		m, _ := Survey(filesOf(c.files)).Pods.Component(Scheduler)
 		require.Equal(t, c.want, m.Args, name)
 	}
-}
-
-func TestTheWordsAndVariablesOfAUnitAreLimited(t *testing.T) {
-	require.Len(t, unitWords(strings.Repeat("a ", maxWords+1)), maxWords)
-
-	var s service
-	for i := range maxWords + 1 {
-		s.set(fmt.Sprintf("A%d=x", i))
-	}
-	require.Len(t, s.variables, maxWords)
-
-	s = service{variables: map[string]string{"HALF": strings.Repeat("x", input.MaxFile/2)}}
-	require.NotEmpty(t, s.value("HALF"))
-	require.NotEmpty(t, s.value("HALF"))
-	require.Empty(t, s.value("HALF"))
 }
