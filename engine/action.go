@@ -80,6 +80,18 @@ type Restarter interface {
 	MayRestart() []string
 }
 
+// startChecker is a Restarter that can tell whether a process would start again. See run_restarts.go.
+type startChecker interface {
+	// MayNotStart is a quick look at all that MayRestart has named. It has the same arguments as that, and
+	// must not change the action. Unless it returns true, the run does not work out in advance what the step restarts.
+	MayNotStart(ctx context.Context, p Probe) bool
+
+	// CheckStart is called after a Check that has found changes. It returns an error if those would stop a process
+	// that does not start again. Otherwise prepare, which may be nil, gets what the start needs, such as an image.
+	// That must be harmless, because it is not rolled back.
+	CheckStart(ctx context.Context, p Probe, changes []Change) (prepare func(context.Context, Host) error, err error)
+}
+
 // RunLocker is an action that locks something beyond a host for the whole run, such as
 // a cluster. This is not a change: Check returns none, and returns an error if the lock
 // is not available. A plan only calls Check.

@@ -98,6 +98,7 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 	}
 	if restarter, ok := action.(Restarter); ok {
 		bound.mayRestart = restarter.MayRestart()
+		bound.startChecker, _ = action.(startChecker)
 	}
 	hasNoErrors := decoder.Empty() && b.errs.Len() == errsBefore
 	if hasNoErrors && len(ev.deferred) == 0 { // Validate would mistake a deferred value for a missing one.

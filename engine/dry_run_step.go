@@ -56,6 +56,7 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 			s.fail(ctx, err, res)
 			return
 		}
+		s.warnOfRestart(checking, action, probe, res.Changes)
 	}
 	onlyReads := s.step.spec.effect(action) == Reads
 	switch reason := s.whyPending(probe, onlyReads, res, err); {

@@ -178,6 +178,8 @@ type boundStep struct {
 	repeat    Repeat
 	postponer Action // see HostStep.Action
 
+	startChecker startChecker // the action with the arguments that are known before the run, or nil
+
 	mayRestart []string // see Restarter
 	isExcused  bool     // An earlier release has begun the run with arguments that a new run must not have.
 }

@@ -130,6 +130,9 @@ type execution struct {
 	finished []*hostState  // hosts that an earlier attempt has finished, but may have left locked
 	observed observedHosts // the connections through which steps read other hosts than their own
 
+	began    time.Time // when this attempt has started
+	isRepair bool      // 'certbook repair' has started the run.
+
 	outputReads      func() outputReads
 	undecided        error // why a resumed run cannot start
 	changedElsewhere bool  // Something stays changed that belongs to no host of this run.
@@ -197,6 +200,8 @@ func newExecution(r *Runner, plan *Plan) *execution {
 func (x *execution) start(origin Origin) {
 	x.undoes = origin.Undoes
 	x.leftOut = origin.LeftOut
+	x.isRepair = origin.Repair.HasCommand()
+	x.began = x.Now()
 	x.undecided = x.plan.Undecided(x.Lock.Flag)
 	x.actions = Registry{}
 	if !x.plan.Run.Plan {

@@ -30,6 +30,8 @@ type hostState struct {
 	findings  []actionFinding
 	due       time.Time // when a run will next have something to do
 
+	areRestartsChecked bool // The run has looked ahead to all restarts on the host.
+
 	outcome    Outcome
 	err        error
 	dirty      bool // Something was changed and not reverted.

@@ -37,8 +37,8 @@ type foresight struct {
 	outcome placeChange
 }
 
-func (s *stepRun) newForesight() *foresight {
-	f := &foresight{present: s, later: s.laterSteps(), tried: map[*stepRun]error{}}
+func (s *stepRun) newForesight(later []*stepRun) *foresight {
+	f := &foresight{present: s, later: later, tried: map[*stepRun]error{}}
 	f.probe = &planProbe{Probe: s.recorder(), unresponsive: &unresponsiveServers{}, now: s.Now, memory: &memory{}}
 	f.probe.pending = map[string]string{}
 	if s.plan.Run.Plan {
@@ -55,7 +55,7 @@ func (s *stepRun) newForesight() *foresight {
 // lookAhead returns what the steps that an opener watches would change on its host. A step that changes the host
 // counts as doing so if it cannot be checked: the steps of the site must rather run once too often.
 func (s *stepRun) lookAhead(ctx context.Context) placeChange {
-	f := s.newForesight()
+	f := s.newForesight(s.laterSteps())
 	defer f.forget()
 	var postponed *PlannedPlay
 	for _, later := range f.later {
@@ -86,7 +86,7 @@ func (s *stepRun) laterSteps() []*stepRun {
 		for _, step := range stepsOn(s.h.name, play.Steps) {
 			isOfPlaybook := step.placed == nil && step.own == nil && step.original == nil
 			if isLater && isOfPlaybook {
-				later = append(later, &stepRun{execution: s.execution, play: play, step: step, h: s.h})
+				later = append(later, &stepRun{execution: s.execution, play: play, step: step, h: s.h, isForeseen: s.isForeseen})
 			}
 			isLater = isLater || step.ID == s.step.ID
 		}
@@ -120,7 +120,7 @@ func (f *foresight) actionOf(ctx context.Context, s *stepRun) (Action, error) {
 	if err := f.resolve(ctx, s, slices.Collect(maps.Values(s.step.bound(s.h.name).exprs))...); err != nil {
 		return nil, err
 	}
-	return s.actionIn(s.plan.Run.ID)
+	return s.newAction()
 }
 
 // foresee returns the result that a later step would have. It never runs a query or waits, because the step
@@ -144,13 +144,14 @@ func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error
 		ctx, cancel = context.WithTimeout(ctx, s.step.Timeout)
 		defer cancel()
 	}
+	s.action = action
 	res, err := s.checkRecovering(ctx, action, f.probe)
 	if err != nil {
 		return nil, err
 	}
 	result := &stepResult{status: StatusOK, outputs: res.Outputs, unknown: res.Unknown, postponed: res.Postponed}
 	if len(res.Changes) > 0 {
-		result.status = StatusChanged
+		result.status, result.changes = StatusChanged, res.Changes
 		f.record(s.step, res.Changes)
 	}
 	return result, nil
@@ -165,13 +166,16 @@ func (f *foresight) wouldRun(ctx context.Context, s *stepRun) (bool, error) {
 	if err := f.resolve(ctx, s, when); err != nil {
 		return false, err
 	}
-	return when.EvalBool(s.values(when))
+	return when.EvalBool(s.source().values(when))
 }
 
 // resolve checks the later steps whose results some expressions of a step read.
 func (f *foresight) resolve(ctx context.Context, s *stepRun, exprs ...*language.Expression) error {
 	for _, e := range exprs {
 		for _, other := range f.later {
+			if s.isForeseen && slices.Contains(e.RemoteSteps, other.step.documentID) {
+				return errUnknown // A run must not be refused on the results that other hosts do not have yet.
+			}
 			if !slices.Contains(e.Steps, other.step.documentID) {
 				continue
 			}
@@ -224,7 +228,7 @@ type predictor interface {
 // Their conditions and arguments see outputs as those of the present step. complete is false if the arguments of
 // such a step are not known yet.
 func (s *stepRun) laterActions(ctx context.Context, like Action, outputs any) (actions []Action, complete bool) {
-	f := s.newForesight()
+	f := s.newForesight(s.laterSteps())
 	defer f.forget()
 	f.assume(s, &stepResult{status: StatusOK, outputs: outputs})
 	complete = true

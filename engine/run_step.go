@@ -37,6 +37,7 @@ type stepRun struct {
 	dirtyBefore bool // The host was dirty before the step.
 	undoing     bool // The Revert of its action is being called.
 	reverting   bool // The step is being rolled back together with its play.
+	isForeseen  bool // The step is only asked what it would do, long before its turn.
 }
 
 // step runs one step on one host.
@@ -212,8 +213,12 @@ func (s *stepRun) actionIn(run string) (Action, error) {
 
 // event emits an event of the step.
 func (s *stepRun) event(e Event) {
-	e.Play = s.play.Name
 	e.Host = s.h.name
+	if s.isForeseen { // With the name of the step, a resumed run would conclude that its play had begun.
+		s.emit(e)
+		return
+	}
+	e.Play = s.play.Name
 	e.On = s.step.On
 	e.Step = s.step.ID
 	e.Action = s.step.Action

@@ -179,6 +179,9 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 	if !ok {
 		return false, res, fmt.Errorf("%s cannot make changes, but returned some: %s", s.step.Action, describe(res.Changes))
 	}
+	if err := s.prepareRestart(ctx, action, res.Changes); err != nil {
+		return false, res, err
+	}
 	if err := s.logIntent(ctx, res.Changes); err != nil {
 		return false, res, err
 	}

@@ -129,7 +129,7 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	}
 	res.Outputs = proofs
 	res.Warnings = slices.Concat(res.Warnings, unknownComponents, proofs.Cluster.Warnings)
-	problems := a.reportUses(&res, proofs.Uses, layout.Foreign)
+	problems := a.reportUses(&res, a.leaveAPIServerToUser(ctx, p, layout, &res, proofs.Uses), layout.Foreign)
 	if !a.Fail {
 		res.Warnings = append(res.Warnings, problems...)
 		return res, nil

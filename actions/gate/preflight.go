@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/secrets"
@@ -152,7 +153,8 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 
 	hasOnlyEtcdUnit := isEtcdUnitHost(layout)
 	for _, f := range a.obstacles(layout, s.facts) {
-		if isSwap(f) && startup.KubeletIsDown(ctx, p, layout) {
+		// Swap only matters if the run restarts the kubelet, and the step that does so refuses it then.
+		if isSwap(f) && (inrun.ChecksStartOf(p, "kubelet") || startup.KubeletIsDown(ctx, p, layout)) {
 			res.Warnings = append(res.Warnings, f.What+"; "+f.Cure)
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -21,7 +22,7 @@ func KubeadmVersion(ctx context.Context, p engine.Probe) (kube.Version, error) {
 			display.Message("install the version of the cluster"))
 	}
 	if err != nil {
-		return kube.Version{}, err
+		return kube.Version{}, refusal.OfProgram(err, "kubeadm")
 	}
 	v, err := kube.ParseVersion(string(out.Stdout))
 	if err != nil {

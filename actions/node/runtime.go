@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -112,6 +114,9 @@ func (c Containers) List(ctx context.Context, p engine.Probe, components ...stri
 	var exit *engine.ExitError
 	if unit := c.Runtime.Unit(); errors.As(err, &exit) && unit != "" && c.Tool != "" {
 		err = display.Errorf("cannot list the containers of %s: %w; check 'systemctl status %s' on this host", unit, err, unit)
+		if !inrun.Restarts(p, unit) {
+			err = refusal.OfProgram(err, c.Tool, "/etc/crictl.yaml", "/etc/"+unit, "/etc/systemd")
+		}
 	}
 	return slices.DeleteFunc(all, func(one cri.Container) bool { return one.State != cri.Running }), err
 }

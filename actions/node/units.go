@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -27,7 +28,7 @@ type Unit struct {
 func ShowUnit(ctx context.Context, p engine.Probe, name string) (Unit, error) {
 	out, err := p.Query(ctx, engine.Script("systemctl show "+name, unitScript, name))
 	if err != nil {
-		return Unit{}, err
+		return Unit{}, refusal.OfProgram(err, "systemctl")
 	}
 	var u Unit
 	var began, uptime, now float64 // seconds

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -129,6 +130,19 @@ func (o *ownPair) problem() string {
 
 // MayRestart implements engine.Restarter.
 func (a *RenewKubeletServer) MayRestart() []string { return []string{"kubelet"} }
+
+// MayNotStart tells the engine whether the kubelet needs a closer look.
+func (a *RenewKubeletServer) MayNotStart(ctx context.Context, p engine.Probe) bool {
+	return startinputs.Restart{Units: a.MayRestart()}.IsDoubtful(ctx, p)
+}
+
+// CheckStart gives the engine an error if the kubelet is running, and would not start again.
+func (a *RenewKubeletServer) CheckStart(ctx context.Context, p engine.Probe, _ []engine.Change) (startinputs.Preparation, error) {
+	if a.OnlyRemove {
+		return nil, nil
+	}
+	return startinputs.Restart{Units: a.MayRestart()}.Check(ctx, p)
+}
 
 // Check implements engine.Action.
 func (a *RenewKubeletServer) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/quorum"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -52,7 +53,7 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 				// The kubelet may have lost track of the static pod, or back off from restarting
 				// it. Restarting the kubelet fixes both, and does not affect pods.
 				nudgeAt = time.Time{}
-				if err := node.RestartUnit(ctx, h, "kubelet", false); err != nil {
+				if err := restartKubeletIfSafe(ctx, h); err != nil {
 					return false, "", fmt.Errorf("no new container, and the kubelet cannot be restarted: %w", err)
 				}
 			}
@@ -68,6 +69,14 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 		}
 	}
 	return node.AwaitHealthy(ctx, h, layout, m, m.Component == kube.APIServer)
+}
+
+// restartKubeletIfSafe restarts the kubelet, unless it would not start again.
+func restartKubeletIfSafe(ctx context.Context, h engine.Host) error {
+	if (startinputs.Restart{Units: []string{"kubelet"}}).WouldFail(ctx, h) {
+		return nil
+	}
+	return node.RestartUnit(ctx, h, "kubelet", false)
 }
 
 // findOutIfAlone sets isAlone if the run has only this master, and its etcd waits for the others. No component can

@@ -134,25 +134,24 @@ func notReloaded(ctx context.Context, p engine.Probe, layout kube.Layout, m kube
 // each handshake, kube-apiserver when the file changes.
 const reloadTime = 10 * time.Second
 
-// awaitReload gives processes that reload changed certificates the time to do so.
-func (a *RestartContainer) awaitReload(ctx context.Context, h engine.Host, layout kube.Layout, list node.Listing) error {
-	for _, component := range a.Components {
-		m, ok := layout.Pods.Component(component)
-		running := list.Of(component)
-		if !ok || len(running) == 0 {
-			continue
-		}
-		started := running[0].StartedAt
-		if a.older(ctx, h, layout, m, started) != "" {
-			continue // it must restart anyway
-		}
-		timeoutCtx, cancel := context.WithTimeout(ctx, reloadTime)
-		_ = node.Poll(timeoutCtx, node.PollInterval, func(ctx context.Context) (bool, string, error) { // judge reports it
-			return notReloaded(ctx, h, layout, m, started) == "", "", nil
-		})
-		cancel()
+// awaitReload gives a process that reloads changed certificates the time to do so, once after each Check. It reports
+// whether it has done that.
+func (a *RestartContainer) awaitReload(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, list node.Listing) bool {
+	running := list.Of(m.Component)
+	if len(running) == 0 || slices.Contains(a.awaitedReloads, m.Component) {
+		return false
 	}
-	return ctx.Err()
+	started := running[0].StartedAt
+	if mustRestartAnyway := a.older(ctx, p, layout, m, started) != ""; mustRestartAnyway {
+		return false
+	}
+	a.awaitedReloads = append(a.awaitedReloads, m.Component)
+	ctx, cancel := context.WithTimeout(ctx, reloadTime)
+	defer cancel()
+	_ = node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) { // judge reports a timeout.
+		return notReloaded(ctx, p, layout, m, started) == "", "", nil
+	})
+	return true
 }
 
 // process describes a component's container or unit by its id.

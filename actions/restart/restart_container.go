@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/quorum"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -40,6 +41,9 @@ type RestartContainer struct {
 	drained         bool              // the API server was stopped before its etcd, and must still come up
 	noQuorum        bool              // Apply has given up, because etcd cannot get a quorum
 	notRunning      []string          // the components that had no process at the last Check
+	node            startinputs.Node  // what the last Check has read
+	losesKeys       error             // why a repair leaves the restart of the API server to the user, or nil
+	awaitedReloads  []string          // the components that have had their time to reload a certificate
 	workspace       engine.Workspace
 
 	// Deprecated: the workspace has the directories.
@@ -97,6 +101,10 @@ to load the CA of their certificates. If etcd's certificates have expired on so 
 other control-plane nodes that a quorum is impossible, the step fails at once and
 suggests the recover playbook. If the kubelet, the runtime or the component keeps
 exiting, it fails within 30 seconds and quotes the log.
+
+The run is refused if a running component would not start again, or if the API
+server has not loaded a changed encryption config; with force, the latter is only a
+warning. A missing image is pulled first.
 
 Before a manifest is moved out, the host is set up to move it back by itself in
 case the controller loses its connection.
@@ -181,6 +189,8 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 		return engine.Result{}, err
 	}
 	res := engine.Result{Outputs: out}
+	a.node = startinputs.Node{Layout: layout, Runtime: c, Running: running}
+	a.awaitedReloads = nil
 	a.adopt(ctx, p, layout, running)
 	a.notRunning = slices.DeleteFunc(slices.Clone(a.Components), func(component string) bool { return len(running.Of(component)) > 0 })
 	notParked := slices.Clone(a.Components)
@@ -209,6 +219,7 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 			res.Done = append(res.Done, *done)
 		}
 	}
+	a.leaveAPIServerToUser(ctx, p, &res)
 	if !a.following { // A rollback may have removed a manifest.
 		if res.Warnings, err = lookup.Components(layout, notParked); err != nil {
 			return engine.Result{}, err
@@ -305,7 +316,12 @@ func (a *RestartContainer) restartAll(ctx context.Context, h engine.Host) error 
 	if err != nil {
 		return err
 	}
-	if err := a.awaitReload(ctx, h, layout, running); err != nil {
+	for _, component := range a.Components {
+		if m, ok := layout.Pods.Component(component); ok {
+			a.awaitReload(ctx, h, layout, m, running)
+		}
+	}
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	restarted := false

@@ -27,6 +27,8 @@ var mayReadMessages = map[string]string{
 	"engine/host/sudo.go":           "sudo",
 	"engine/notify/webhook.go":      "Microsoft Teams",
 
+	"actions/internal/hostio/startinputs/kubelet.go": "the kubelet",
+
 	// Released formats have only the text.
 	"engine/log_message_parsing.go": "audit logs",
 	"actions/plugin/plugin.go":      "the description of a plug-in",

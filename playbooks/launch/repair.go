@@ -210,8 +210,6 @@ func (r *repair) take(ctx context.Context, next proposal) error {
 	work := r.announcingGuesses(next.job.Run)
 	if next.Advice.Verb == advice.VerbKubeconfig {
 		work = func(ctx context.Context, _ Control) (*Result, error) { return r.updateKubeconfig(ctx, next.Advice) }
-	} else {
-		next.job.origin.Repair = r.site.adviser().Repair()
 	}
 	if len(r.Steps) == 0 && next.Advice.Verb == advice.VerbRun { // The run may be stopped before it has read anything.
 		r.site.saveCheck(r.Check, r.site.cluster.allRuns(), true)

@@ -131,6 +131,7 @@ func (r *repair) propose(ctx context.Context, step advice.Step) (p proposal, err
 	if p.job, err = r.loadStep(ctx, run, o); err != nil {
 		return p, err
 	}
+	p.job.origin.Repair = r.site.adviser().Repair()
 	if step.Cost.CleansUp != "" && !o.BreakLock { // With --break-lock, the user has done the missed steps by hand.
 		checked := hostsWhere(r.Check.Report, func(h *engine.HostReport) bool { return h.Err == nil })
 		if err := p.job.takeOver(ctx, step.Cost.CleansUp, checked); err != nil {

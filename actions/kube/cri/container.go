@@ -46,6 +46,7 @@ type Container struct {
 	StartedAt time.Time // when its process was started, or the container created if that is all the tool reports
 	Pid       int       // of its first process on the host; 0 if unknown
 	Attempt   int       // 0 for the first container of the pod; -1 if unknown
+	ImageID   string    // the ID or digest of the image from which it was created; "" if unknown
 
 	// Deprecated: use StartedAt.
 	CreatedAt time.Time
@@ -137,6 +138,7 @@ func ParseCrictlPS(data []byte) ([]Container, error) {
 			Metadata struct {
 				Attempt int `json:"attempt"`
 			} `json:"metadata"`
+			ImageRef  string            `json:"imageRef"`
 			State     string            `json:"state"`
 			CreatedAt string            `json:"createdAt"` // nanoseconds
 			Labels    map[string]string `json:"labels"`
@@ -155,6 +157,7 @@ func ParseCrictlPS(data []byte) ([]Container, error) {
 		}
 		one := labelled(c.Labels)
 		one.ID, one.State, one.Attempt = c.ID, crictlState(c.State), c.Metadata.Attempt
+		one.ImageID = c.ImageRef
 		if ns, err := strconv.ParseInt(c.CreatedAt, 10, 64); err == nil && ns > 0 {
 			one.StartedAt = time.Unix(0, ns).UTC()
 			one.CreatedAt = one.StartedAt

@@ -58,6 +58,7 @@ func ParseDockerInspect(data []byte) ([]Container, error) {
 	var list []struct {
 		ID      string `json:"Id"`
 		Created string
+		Image   string
 		State   struct {
 			Status    string
 			Pid       int
@@ -80,6 +81,7 @@ func ParseDockerInspect(data []byte) ([]Container, error) {
 		}
 		one := labelled(labels)
 		one.ID, one.State, one.Pid = c.ID, dockerState(c.State.Status), max(c.State.Pid, 0)
+		one.ImageID = c.Image
 		one.CreatedAt = input.Timestamp(c.Created)
 		one.StartedAt = cmp.Or(input.Timestamp(c.State.StartedAt), one.CreatedAt)
 		// k8s_CONTAINER_POD_NAMESPACE_UID_ATTEMPT, and a random part if docker had that name already
@@ -158,9 +160,10 @@ func CtrKillArgv(address, id, signal string) []string {
 // withTasks sets it.
 func parseCtrInfo(data []byte) (Container, error) {
 	var info struct {
-		ID        string
-		Labels    map[string]string
-		CreatedAt string
+		ID         string
+		Labels     map[string]string
+		CreatedAt  string
+		Extensions map[string]struct{ Value []byte }
 	}
 	// ctr prints a warning about labels before the document in some versions.
 	data = data[max(bytes.IndexByte(data, '{'), 0):]
@@ -173,6 +176,10 @@ func parseCtrInfo(data []byte) (Container, error) {
 	c := labelled(info.Labels)
 	c.ID, c.State, c.StartedAt = info.ID, Unknown, input.Timestamp(info.CreatedAt)
 	c.CreatedAt = c.StartedAt
+	var ofCRI struct{ Metadata struct{ ImageRef string } }
+	if json.Unmarshal(info.Extensions["io.cri-containerd.container.metadata"].Value, &ofCRI) == nil {
+		c.ImageID = ofCRI.Metadata.ImageRef
+	}
 	if info.Labels["io.cri-containerd.kind"] == "sandbox" {
 		c.Name = "" // a sandbox is not a container of the pod
 	}

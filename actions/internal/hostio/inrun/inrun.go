@@ -3,6 +3,9 @@ package inrun
 
 import (
 	"context"
+	"slices"
+	"strings"
+	"time"
 
 	"certbook/engine"
 )
@@ -37,4 +40,36 @@ func OtherHosts(ctx context.Context, p engine.Probe, wanted func(groups []string
 		return run.OtherHosts(ctx, wanted)
 	}
 	return nil
+}
+
+// IsRepair tells the Check of an action whether 'certbook repair' has started the run.
+func IsRepair(p engine.Probe) bool {
+	run, ok := p.(interface{ IsRepair() bool })
+	return ok && run.IsRepair()
+}
+
+// SoFar tells the Check of an action how long the run has taken, and what its steps have changed on the host. In a
+// plan, those are the changes that they would have made.
+func SoFar(p engine.Probe) (took time.Duration, changes []engine.Change) {
+	if run, ok := p.(interface {
+		SoFar() (time.Duration, []engine.Change)
+	}); ok {
+		return run.SoFar()
+	}
+	return 0, nil
+}
+
+// Restarts reports whether one of the changes that [SoFar] returns is the restart of a service.
+func Restarts(p engine.Probe, service string) bool {
+	_, changes := SoFar(p)
+	return slices.ContainsFunc(changes, func(c engine.Change) bool {
+		return c.Restarts == service || strings.TrimSuffix(c.Subject, ".service") == service
+	})
+}
+
+// ChecksStartOf tells the Check of an action whether a later step makes sure that a process starts again, before it
+// restarts that.
+func ChecksStartOf(p engine.Probe, process string) bool {
+	run, ok := p.(interface{ ChecksStartOf(string) bool })
+	return ok && run.ChecksStartOf(process)
 }

@@ -166,3 +166,14 @@ func quote(line string) string {
 	line = otherSecrets().ReplaceAllString(line, "REDACTED")
 	return display.Short(display.Line(line), mostCharacters)
 }
+
+// FatalError returns the line of a program's output that says why it has exited, as it may be shown, or "".
+func FatalError(output string) string {
+	return LastLine(strings.Join(fatalLines(logLines(output)), "\n"))
+}
+
+// LastLine returns the last line of a program's output, as it may be shown.
+func LastLine(output string) string {
+	output = strings.TrimSpace(output)
+	return quote(output[strings.LastIndexByte(output, '\n')+1:])
+}

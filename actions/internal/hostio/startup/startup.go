@@ -20,7 +20,10 @@ import (
 //go:embed scripts
 var scripts embed.FS
 
-var readScript = script.Read(scripts, "read.sh")
+var (
+	readScript   = script.Read(scripts, "read.sh")
+	errorsScript = script.Read(scripts, "errors.sh")
+)
 
 // The states of a [Service].
 const (

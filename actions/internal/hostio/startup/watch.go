@@ -34,6 +34,8 @@ type Watch struct {
 	layout kube.Layout
 	needs  []string // the awaited component and those that it cannot do without; none if the kubelet is awaited
 
+	began    time.Time
+	repeated map[string]repetition // by the text of an error without its numbers
 	lastLook time.Time
 	facts    Facts
 	failures map[string]failure // by unit or component
@@ -48,7 +50,10 @@ type failure struct {
 
 // ForKubelet returns a Watch for a wait that needs a running kubelet.
 func ForKubelet(host engine.Probe, layout kube.Layout) *Watch {
-	return &Watch{host: host, layout: layout, lastLook: time.Now(), failures: map[string]failure{}, excused: map[string]string{}}
+	return &Watch{
+		host: host, layout: layout, began: time.Now(), lastLook: time.Now(),
+		failures: map[string]failure{}, excused: map[string]string{}, repeated: map[string]repetition{},
+	}
 }
 
 // ForComponent returns a Watch for a wait until a static pod runs or is healthy.
@@ -80,7 +85,10 @@ func (w *Watch) Check(ctx context.Context) error {
 			return c.blocked()
 		}
 	}
-	return w.judge(facts, w.lastLook)
+	if err := w.judge(facts, w.lastLook); err != nil {
+		return err
+	}
+	return w.checkRepeatedErrors(ctx)
 }
 
 // hasNoExcuse reports whether a component that blames etcd or the API server has exited once more since that is healthy.

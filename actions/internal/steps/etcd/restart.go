@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -57,6 +58,25 @@ func (u unit) whyRestart(ctx context.Context, p engine.Probe, layout kube.Layout
 
 // MayRestart implements engine.Restarter.
 func (a *restartEtcd) MayRestart() []string { return []string{kube.Etcd} }
+
+// MayNotStart tells the engine whether one of etcd's units needs a closer look.
+func (a *restartEtcd) MayNotStart(ctx context.Context, p engine.Probe) bool {
+	layout, err := node.Survey(ctx, p)
+	restart := startinputs.Restart{NoDaemonReload: true}
+	for _, m := range layout.EtcdUnits() {
+		restart.Units = append(restart.Units, m.Unit)
+	}
+	return err != nil || restart.IsDoubtful(ctx, p)
+}
+
+// CheckStart gives the engine an error if a running unit would not start again.
+func (a *restartEtcd) CheckStart(ctx context.Context, p engine.Probe, changes []engine.Change) (startinputs.Preparation, error) {
+	restart := startinputs.Restart{NoDaemonReload: true}
+	for _, change := range changes {
+		restart.Units = append(restart.Units, change.Subject)
+	}
+	return restart.Check(ctx, p)
+}
 
 // Check implements engine.Action.
 func (a *restartEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {

@@ -1,0 +1,193 @@
+package startinputs
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	document "certbook/actions/kube/input"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/engine"
+	"certbook/schema/display"
+	"certbook/schema/lazy"
+)
+
+// format says what an input has to be.
+type format string
+
+const (
+	anyPath  format = "path" // It may also be a directory.
+	anyFile  format = "file"
+	etcdData format = "etcd data" // Without it, a single member would start as an empty cluster.
+
+	// invalid.sh examines these formats on the host.
+	pemFile format = "pem"
+	csvFile format = "csv"
+	program format = "program"
+
+	// These formats are YAML or JSON. The last three need a kind and an apiVersion.
+	yamlFile         format = "yaml"
+	kubeconfigFile   format = "kubeconfig"
+	typedConfig      format = "config"
+	auditPolicy      format = "audit policy"
+	encryptionConfig format = "encryption config"
+)
+
+// faultsOf says for each input that does not have its format what is wrong with it, by path.
+func (p *process) faultsOf(ctx context.Context, inputs []input) map[string]string {
+	faults := map[string]string{}
+	var forHost []string
+	for _, in := range inputs {
+		switch in.format {
+		case anyPath, anyFile, etcdData:
+		case pemFile, csvFile, program:
+			forHost = append(forHost, string(in.format), p.probe.Path(in.path))
+		default:
+			if data, ok := p.read(ctx, in.path); ok {
+				faults[in.path] = faultOfDocument(data, in.format)
+			}
+		}
+	}
+	if len(forHost) == 0 {
+		return faults
+	}
+
+	out, _ := p.probe.Query(ctx, engine.Script("check the files that a restart needs", invalidScript, forHost...))
+	invalid := strings.Split(string(out.Stdout), "\x00")
+	for _, in := range inputs {
+		isInvalid := slices.Contains(invalid, p.probe.Path(in.path))
+		switch {
+		case in.format == pemFile && (isInvalid || p.hasOnlyDamagedCertificates(in.path)):
+			faults[in.path] = display.Message("has no complete certificate or key")
+		case in.format == csvFile && isInvalid:
+			faults[in.path] = display.Message("has a line with fewer than three columns")
+		case in.format == program && isInvalid:
+			faults[in.path] = display.Message("is no program")
+		}
+	}
+	return faults
+}
+
+func (p *process) hasOnlyDamagedCertificates(name string) bool {
+	file, _ := p.restart.Node.Layout.File(name)
+	hasCertificate := bytes.Contains(file.Data, []byte("-----BEGIN CERTIFICATE-----"))
+	return hasCertificate && !x509.NewCertPool().AppendCertsFromPEM(file.Data)
+}
+
+// redacted is what a host sends in the place of a secret.
+const redacted = "REDACTED"
+
+// plainSecret matches a secret whose removal cannot have changed the structure of a YAML document.
+var plainSecret = lazy.Regexp(`(?m)^[ -]*[\w.-]+: +REDACTED\r?$|"REDACTED"|'REDACTED'`)
+
+// faultOfDocument says what is wrong with a YAML or JSON file, or returns "".
+func faultOfDocument(data []byte, f format) string {
+	if mayBeGarbled := bytes.Contains(plainSecret().ReplaceAll(data, nil), []byte(redacted)); mayBeGarbled {
+		return ""
+	}
+	var parsed yaml.Node
+	if err := yaml.Unmarshal(data, &parsed); err != nil {
+		return display.Message("is %v", document.SyntaxError(err))
+	}
+	root, err := document.ParseYAML(data)
+	switch {
+	case err != nil, f == yamlFile && root == nil: // The file exceeds the limits of Certbook, or may be empty.
+		return ""
+	case root == nil || root.Kind != yaml.MappingNode:
+		return display.Message("has no settings")
+	}
+	needed := map[format][]string{
+		kubeconfigFile:   {"clusters"},
+		typedConfig:      {"apiVersion", "kind"},
+		auditPolicy:      {"apiVersion", "kind", "rules"},
+		encryptionConfig: {"apiVersion", "kind", "resources"},
+	}
+	for _, key := range needed[f] {
+		if document.Text(root, key) == "" && len(document.Items(root, key)) == 0 {
+			return display.Message("has no %s", key)
+		}
+	}
+	if f == auditPolicy && slices.ContainsFunc(document.Items(root, "rules"), hasNoAuditLevel) {
+		return display.Message("has a rule without a valid level")
+	}
+	return ""
+}
+
+func hasNoAuditLevel(rule *yaml.Node) bool {
+	return !slices.Contains([]string{"None", "Metadata", "Request", "RequestResponse"}, document.Text(rule, "level"))
+}
+
+// fileSetting is a key that names a file, in the configuration files of Kubernetes.
+type fileSetting struct {
+	format     format
+	replacedBy string // If the process has this flag, it ignores the setting.
+}
+
+var fileSettings = map[string]fileSetting{
+	"kubeconfig":        {format: kubeconfigFile},
+	"kubeConfigFile":    {format: kubeconfigFile},
+	"caBundle":          {format: pemFile},
+	"clientCert":        {format: pemFile},
+	"clientKey":         {format: pemFile},
+	"clientCAFile":      {format: pemFile, replacedBy: "client-ca-file"},
+	"tlsCertFile":       {format: pemFile, replacedBy: "tls-cert-file"},
+	"tlsPrivateKeyFile": {format: pemFile, replacedBy: "tls-private-key-file"},
+}
+
+// filesNamedIn returns the files that an input names. The process sees that input at the path seenAs.
+func (p *process) filesNamedIn(ctx context.Context, in input, seenAs string) (named []input) {
+	if !slices.Contains([]format{kubeconfigFile, typedConfig, yamlFile}, in.format) {
+		return nil
+	}
+	data, ok := p.read(ctx, in.path)
+	if !ok {
+		return nil
+	}
+	add := func(file string, f format) {
+		if file != "" {
+			named = append(named, input{
+				path: kubeconfig.Absolute(file, seenAs), namedBy: display.Message("named in %s", in.path),
+				format: f, need: in.need, changesRoutinely: f != yamlFile,
+			})
+		}
+	}
+	if in.format == kubeconfigFile {
+		config, _ := kubeconfig.ParseKubeconfig(data) // A damaged file names none.
+		for _, ref := range config.FileRefs(seenAs) {
+			add(ref.Path, pemFile)
+		}
+		return named
+	}
+
+	root, _ := document.ParseRecent(data)
+	for _, admissionPlugin := range document.Items(root, "plugins") {
+		if document.Get(admissionPlugin, "configuration") == nil {
+			add(document.Text(admissionPlugin, "path"), yamlFile)
+		}
+	}
+	forEachText(root, func(key, value string) {
+		setting, namesFile := fileSettings[key]
+		if isReplaced := setting.replacedBy != "" && p.args.Value(setting.replacedBy) != ""; namesFile && !isReplaced {
+			add(value, setting.format)
+		}
+	})
+	return named
+}
+
+// forEachText visits each key of a document whose value is a text.
+func forEachText(n *yaml.Node, visit func(key, value string)) {
+	if n == nil {
+		return
+	}
+	for i, child := range n.Content {
+		isValue := n.Kind == yaml.MappingNode && i%2 == 1 // In a mapping, each value follows its key.
+		if isValue && child.Tag == "!!str" {
+			visit(n.Content[i-1].Value, child.Value)
+		}
+		forEachText(child, visit)
+	}
+}

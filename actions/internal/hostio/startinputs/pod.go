@@ -1,0 +1,191 @@
+package startinputs
+
+import (
+	"context"
+	"encoding/json"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gopkg.in/yaml.v3"
+
+	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/kube"
+	"certbook/actions/kube/cri"
+	document "certbook/actions/kube/input"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// examinePod examines the container of a static pod.
+func (p *process) examinePod(ctx context.Context, m kube.Manifest, running cri.Container) {
+	manifest, _ := p.restart.Node.Layout.File(m.Path)
+	pod, err := document.ParseRecent(manifest.Data)
+	if err != nil || p.wouldGetNewManifest(m) {
+		return
+	}
+	containers := document.Items(pod, "spec", "containers")
+	i := slices.IndexFunc(containers, func(c *yaml.Node) bool { return document.Text(c, "name") == m.Component })
+	if i < 0 {
+		return
+	}
+	mounts := mountsOf(pod, containers[i])
+	p.started, p.args, p.onHost = running.StartedAt, m.Args, mounts.onHost
+	p.restartCommand = stopCommand(p.restart.Node.Runtime, running)
+	inputs := append(p.inputsOfFlags(), mounts.inputs(m.Path)...)
+	if kubeapi.Simulated(p.probe) { // A directory has neither images nor a kubelet.
+		if len(mounts) == 0 { // The components of the sandbox read the files of their host.
+			p.onHost = path.Clean
+		}
+		p.examineInputs(ctx, inputs)
+		return
+	}
+
+	_ = node.Parallel( // The last two only save time, because their results are remembered.
+		func() error { p.examineInputs(ctx, inputs); return nil },
+		func() error { p.kubeletObstacles(); return nil },
+		func() error { _, err := p.images(); return err },
+	)
+	p.obstacles = append(p.obstacles, p.kubeletObstacles()...)
+	p.examineImage(m.Image, pullPolicyOf(containers[i]), running.ImageID)
+	if getsNewPod := p.restart.RecreatesPods || p.isPending(m.Path); getsNewPod {
+		for _, other := range slices.Concat(containers[:i], containers[i+1:], document.Items(pod, "spec", "initContainers")) {
+			p.examineImage(document.Text(other, "image"), pullPolicyOf(other), "")
+		}
+		p.examineImage(p.sandboxImage(), ifNotPresent, "")
+	}
+}
+
+// wouldGetNewManifest reports whether an earlier step of a plan copies another manifest into place, which may name other
+// inputs. That is not so if a rotation only edits the flags for a CA.
+func (p *process) wouldGetNewManifest(m kube.Manifest) bool {
+	replacesIt := func(c engine.Change) bool { return c.Path == m.Path && (c.Content != nil || c.Restarts != "") }
+	return p.isPlan && slices.ContainsFunc(p.runChanges, replacesIt)
+}
+
+// stopCommand returns a command that stops a container, after which the kubelet starts a new one.
+func stopCommand(runtime node.Containers, c cri.Container) string {
+	const grace = 5 * time.Second
+	argv := []string{"kill", strconv.Itoa(c.Pid)}
+	switch runtime.Tool {
+	case "docker":
+		argv = cri.DockerStopArgv(node.ShortID(c.ID), grace)
+	case "crictl":
+		argv = cri.CrictlStopArgv(runtime.Runtime.Endpoint, node.ShortID(c.ID), grace)
+	}
+	return engine.Command{Argv: argv}.Line()
+}
+
+// mount is a volume of a container. from is "" unless it is a hostPath.
+type mount struct{ at, from, hostPathType string }
+
+type mounts []mount
+
+func mountsOf(pod, container *yaml.Node) (list mounts) {
+	hostPaths := map[string]*yaml.Node{}
+	for _, volume := range document.Items(pod, "spec", "volumes") {
+		hostPaths[document.Text(volume, "name")] = document.Get(volume, "hostPath")
+	}
+	for _, entry := range document.Items(container, "volumeMounts") {
+		m := mount{at: path.Clean(document.Text(entry, "mountPath"))}
+		if hostPath := hostPaths[document.Text(entry, "name")]; hostPath != nil {
+			m.from = path.Join(document.Text(hostPath, "path"), document.Text(entry, "subPath"))
+			m.hostPathType = document.Text(hostPath, "type")
+		}
+		list = append(list, m)
+	}
+	return list
+}
+
+// onHost implements [process.onHost].
+func (list mounts) onHost(file string) string {
+	var innermost mount
+	for _, m := range list {
+		if isWithin(file, m.at) && len(m.at) > len(innermost.at) {
+			innermost = m
+		}
+	}
+	if !path.IsAbs(innermost.from) {
+		return ""
+	}
+	return path.Join(innermost.from, strings.TrimPrefix(path.Clean(file), innermost.at))
+}
+
+// inputs returns the mounts that must exist. The kubelet or the runtime creates the others as empty ones, which does
+// not help if the process expects a configuration file.
+func (list mounts) inputs(manifest string) (inputs []input) {
+	for _, m := range list {
+		in := input{path: m.at, namedBy: display.Message("a hostPath in %s", manifest), format: anyPath}
+		isCreated := m.hostPathType == "" || strings.HasSuffix(m.hostPathType, "OrCreate")
+		if isCreated && !isConfigFile(m.from) {
+			continue
+		}
+		if isCreated {
+			in.need = presumed
+		}
+		// A mounted file may also be a log or a socket, which changes all the time.
+		in.changesRoutinely = isKubeadmsKubeconfig(m.from) || !isConfigFile(m.from)
+		inputs = append(inputs, in)
+	}
+	return inputs
+}
+
+// obstaclesToContainers returns what keeps the kubelet from creating any container.
+func (h *host) obstaclesToContainers(ctx context.Context) []obstacle {
+	layout := h.restart.Node.Layout
+	unit, err := node.ShowUnit(ctx, h.probe, kubelet)
+	if err != nil || unit.Load == "not-found" {
+		return nil
+	}
+	wouldBeRestarted := h.isPlan && inrun.Restarts(h.probe, kubelet)
+	if unit.Active != "active" && !wouldBeRestarted {
+		return []obstacle{{
+			display.Message("the kubelet is not running"),
+			display.Message("run 'systemctl start kubelet'; if it exits again, see 'journalctl -u kubelet'"),
+		}}
+	}
+
+	config := h.readKubeletConfig(ctx, layout.Kubelet.Args)
+	isPending := func(f engine.File) bool { return f.Pending }
+	isNew := func(f engine.File) bool { return f.ChangeTime.After(unit.Started) }
+	switch {
+	case wouldBeRestarted && slices.ContainsFunc(config, isPending):
+		return nil
+	case !wouldBeRestarted && (len(config) == 0 || slices.ContainsFunc(config, isNew)):
+		return h.missingResolvConf(ctx, h.loadedResolvConf(ctx))
+	}
+	return h.missingResolvConf(ctx, resolvConfOf(layout.Kubelet.Args, config))
+}
+
+func resolvConfOf(args kube.Args, config kubeletConfig) string {
+	if file, isSet := args.Get("resolv-conf"); isSet {
+		return file
+	}
+	return config.setting("resolvConf", "/etc/resolv.conf")
+}
+
+// loadedResolvConf asks the running kubelet for its resolvConf. It returns "" if there is no answer.
+func (h *host) loadedResolvConf(ctx context.Context) string {
+	layout := h.restart.Node.Layout
+	answers, err := node.QueryCluster(ctx, h.probe, layout, "/api/v1/nodes/"+layout.Node.Name+"/proxy/configz")
+	var loaded struct{ KubeletConfig struct{ ResolvConf string } }
+	if err != nil || json.Unmarshal(answers[0], &loaded) != nil {
+		return ""
+	}
+	return loaded.KubeletConfig.ResolvConf
+}
+
+// missingResolvConf returns an obstacle if that file is missing. The kubelet reads it for each container.
+func (h *host) missingResolvConf(ctx context.Context, file string) []obstacle {
+	if !isPlainPath(file) || h.isPending(file) || h.stat(ctx, file)[file].kind != kindMissing {
+		return nil
+	}
+	return []obstacle{{
+		display.Message("%s (resolvConf) is missing, and without it the kubelet cannot create containers", display.Line(file)),
+		display.Message("put that file back, or set resolvConf in the kubelet's configuration to one that exists and run 'systemctl restart kubelet'"),
+	}}
+}

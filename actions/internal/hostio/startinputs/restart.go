@@ -1,0 +1,163 @@
+package startinputs
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/model/refusal"
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// Restart is what a step is about to restart. A process that is not running is not examined.
+type Restart struct {
+	Units []string // These are systemd units.
+
+	// Components are static pods, or parts of the control plane that run as units. They need Node.
+	Components []string
+	Node       Node
+
+	RecreatesPods  bool     // The step moves the manifests, so that the kubelet also creates new pod sandboxes.
+	NoDaemonReload bool     // systemd keeps the definitions that it has loaded.
+	Force          bool     // A changed encryption config is only a warning.
+	Expected       []string // The step is meant to apply the files that match these patterns.
+}
+
+// Node is what is known about the components of a host.
+type Node struct {
+	Layout  kube.Layout
+	Runtime node.Containers
+	Running node.Listing
+}
+
+// ReadNode reads the manifests of a host, and lists their containers.
+func ReadNode(ctx context.Context, p engine.Probe) (n Node, err error) {
+	if n.Layout, err = node.Survey(ctx, p); err != nil {
+		return n, err
+	}
+	if n.Runtime, err = node.FindRuntime(ctx, p, n.Layout); err != nil {
+		return n, err
+	}
+	n.Running, err = n.Runtime.List(ctx, p, n.Components()...)
+	return n, err
+}
+
+// Components returns the names of all static pods, and of the parts of the control plane that run as units.
+func (n Node) Components() (names []string) {
+	for _, m := range n.Layout.Pods.Manifests {
+		names = append(names, m.Component)
+	}
+	return names
+}
+
+// Preparation pulls the images that a restart needs.
+type Preparation = func(context.Context, engine.Host) error
+
+// IsDoubtful reports whether [Restart.Check] may refuse or prepare something, or whether the host could not be read.
+func (r Restart) IsDoubtful(ctx context.Context, p engine.Probe) bool {
+	return slices.ContainsFunc(r.examine(ctx, p), func(found *process) bool {
+		return len(found.obstacles)+len(found.pulls) > 0 || found.losesKeys != nil || found.isUnread
+	})
+}
+
+// WouldFail reports whether a process would not start again.
+func (r Restart) WouldFail(ctx context.Context, p engine.Probe) bool {
+	return slices.ContainsFunc(r.examine(ctx, p), func(found *process) bool { return len(found.obstacles) > 0 })
+}
+
+// Check returns an error if the restart must not be made, and gives the step its warnings. The preparation is nil if
+// no image has to be pulled.
+//
+// A repair is the last resort of its user, so it only gets a warning if a process would not start again.
+func (r Restart) Check(ctx context.Context, p engine.Probe) (Preparation, error) {
+	isRepair := inrun.IsRepair(p)
+	var refusals []error
+	refuseOrWarn := func(onlyWarns bool, err error) {
+		if onlyWarns {
+			engine.Warn(ctx, err.Error())
+		} else {
+			refusals = append(refusals, err)
+		}
+	}
+
+	processes := r.examine(ctx, p)
+	for _, err := range obstaclesOf(processes) {
+		refuseOrWarn(isRepair, err)
+	}
+	var pulls []pull
+	for _, found := range processes {
+		pulls = append(pulls, found.pulls...)
+		if found.losesKeys != nil {
+			refuseOrWarn(r.Force, found.losesKeys)
+		}
+	}
+	if len(refusals) > 0 {
+		return nil, refusal.Final(errors.Join(refusals...), advice.Advice{})
+	}
+	for _, found := range processes {
+		if len(found.changed) > 0 {
+			engine.Warn(ctx, display.Message("the restart of %s also applies what has changed since its start: %s",
+				found.name, display.Names(found.changed, 0)))
+		}
+	}
+	return pullAll(ctx, p, pulls, isRepair), ctx.Err()
+}
+
+// examine returns what is wrong with each running process.
+func (r Restart) examine(ctx context.Context, p engine.Probe) []*process {
+	h := newHost(ctx, p, r)
+	var processes []*process
+	var work []func() error
+	add := func(name string, examine func(*process)) {
+		found := &process{host: h, name: name}
+		processes = append(processes, found)
+		work = append(work, func() error { examine(found); return nil })
+	}
+	for _, unit := range r.Units {
+		add(strings.TrimSuffix(unit, ".service"), func(found *process) { found.examineUnit(ctx, unit) })
+	}
+	for _, name := range r.Components {
+		m, exists := r.Node.Layout.Pods.Component(name)
+		running := r.Node.Running.Of(name)
+		switch {
+		case !exists || len(running) == 0:
+		case m.Unit != "":
+			add(name, func(found *process) { found.examineUnit(ctx, m.Unit) })
+		default:
+			add(name, func(found *process) { found.examinePod(ctx, m, running[0]) })
+		}
+	}
+	_ = node.Parallel(work...) // Each process keeps its own results.
+	return processes
+}
+
+// obstacle is a reason why a process would not start.
+type obstacle struct{ cause, fix string }
+
+// obstaclesOf returns one error for each obstacle, which names all processes that have it.
+func obstaclesOf(processes []*process) (errs []error) {
+	var distinct []obstacle
+	names := map[obstacle][]string{}
+	for _, found := range processes {
+		for _, o := range found.obstacles {
+			if names[o] == nil {
+				distinct = append(distinct, o)
+			}
+			names[o] = append(names[o], found.name)
+		}
+	}
+	for _, o := range distinct {
+		errs = append(errs, o.of(strings.Join(names[o], ", ")))
+	}
+	return errs
+}
+
+func (o obstacle) of(name string) error {
+	return display.WithFix(display.Errorf("%s would not start again, because %s", name, o.cause), o.fix)
+}

@@ -1,0 +1,223 @@
+package startinputs
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/actions/node/nodetest"
+	"certbook/engine"
+)
+
+// TestRandomDamage damages a random set of inputs. The refusal must name exactly those that no earlier step writes.
+func TestRandomDamage(t *testing.T) {
+	const pem = "-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----\n"
+	files := []struct{ name, text, namedIn string }{
+		{"audit.yaml", "{apiVersion: v1, kind: Policy, rules: [{level: None}]}", ""},
+		{"tokens.csv", "a,b,c\n\n", ""},
+		{"with space.crt", pem, ""},
+		{"sni.key", pem, ""},
+		{"admission.yaml", "plugins: [{name: A, path: plugin.yaml}]", ""},
+		{"plugin.yaml", "imagePolicy: {kubeConfigFile: /site/hook.conf}", "admission.yaml"},
+		{"hook.conf", "clusters: [{name: c}]\nusers:\n- user:\n    token: abc\n", "plugin.yaml"},
+	}
+	s := newSite(t)
+	restart := s.apiServer("", "--audit-policy-file=/site/overridden", "--audit-policy-file", "/site/audit.yaml",
+		"--token_auth_file=/site/tokens.csv", "--oidc-ca-file=/site/with space.crt", "--tls-sni-cert-key=/in/image.crt,/site/sni.key:a",
+		"--admission-control-config-file=/site/admission.yaml", "--audit-log-path=/site/no.log", "--log-file=/site/no.log",
+		"--cloud-provider=external", "--cloud-config=/site/unread")
+	damages := []func(name string){
+		s.remove,
+		func(name string) { s.put(name, "oops") },
+		func(name string) { s.put(name, "a: [\n") },
+		func(name string) { s.remove(name); require.NoError(t, os.Mkdir(s.at(name), 0o755)) },
+		func(name string) { s.remove(name); require.NoError(t, os.Symlink("gone", s.at(name))) },
+	}
+	for seed := range uint64(20) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		s.planned = nil
+		var want, named []string
+		isReadable := map[string]bool{"": true}
+		for _, file := range files {
+			s.put(file.name, file.text)
+			if r.IntN(4) > 0 {
+				isReadable[file.name] = isReadable[file.namedIn]
+				continue
+			}
+			damages[r.IntN(len(damages))](file.name)
+			if r.IntN(4) == 0 {
+				s.planned = append(s.planned, engine.Change{Path: s.at(file.name)})
+			} else if isReadable[file.namedIn] {
+				want = append(want, file.name)
+			}
+		}
+		err := s.check(restart)
+		for _, file := range files {
+			if strings.Contains(fmt.Sprint(err), "because "+s.at(file.name)) {
+				named = append(named, file.name)
+			}
+		}
+		require.Equal(t, want, named, "seed %d: %v", seed, err)
+		require.Equal(t, want == nil, err == nil, "seed %d: %v", seed, err)
+	}
+}
+
+func TestWhatIsNotRefused(t *testing.T) {
+	s := newSite(t)
+	restart := s.apiServer("", "--audit-policy-file=/site/audit.yaml")
+	s.put("audit.yaml", "{apiVersion: v1, kind: Policy, rules: [{level: None}]}")
+	require.Equal(t, []string{s.at("audit.yaml")}, s.changed(restart))
+	s.put("audit.yaml", "apiVersion: v1\nkind: Policy\nrules: [{level: None}]\nsecret:\n- a\n")
+	require.NoError(t, s.check(restart), "the removal of a secret does not make a file invalid")
+
+	s.put("audit.yaml", "oops")
+	require.Error(t, s.check(restart))
+	s.isRepair = true
+	require.NoError(t, s.check(restart))
+	s.isRepair = false
+
+	restart.Node.Running[0].StartedAt = time.Now().Add(time.Minute)
+	require.NoError(t, s.check(restart), "the process has started with this file")
+	require.Empty(t, s.changed(restart))
+	s.remove("audit.yaml")
+	restart.Node.Running = nil
+	require.NoError(t, s.check(restart), "nothing runs that could be lost")
+}
+
+func TestImages(t *testing.T) {
+	s := newSite(t)
+	require.NoError(t, s.check(s.apiServer("")))
+	require.Empty(t, s.changed(s.apiServer("")))
+	require.ErrorContains(t, s.check(s.apiServer(always)), "imagePullPolicy is Always")
+
+	s.put("images", "example.test/apiserver:v1 x sha256:bb\n<none>:<none> x sha256:aa\n")
+	require.Equal(t, []string{"the image example.test/apiserver:v1"}, s.changed(s.apiServer("")))
+
+	s.put("images", "example.test/apiserver:v10 x sha256:aa\n")
+	require.ErrorContains(t, s.check(s.apiServer("")), "docker load")
+	s.put("registry", "")
+	require.ErrorContains(t, s.check(s.apiServer(never)), "imagePullPolicy is Never")
+	require.NoError(t, s.check(s.apiServer("")))
+	require.Equal(t, "example.test/apiserver:v1\n", nodetest.Text(t, s.at("pulled")))
+
+	s.remove("images")
+	require.NoError(t, s.check(s.apiServer(never)), "the images are not known")
+}
+
+func TestNamesOfImages(t *testing.T) {
+	img := image{"docker.io/library/haproxy:latest", "a.test:5000/b/c:1", "a.test/c@sha256:12", "sha256:34"}
+	for _, same := range []string{"haproxy", "docker.io/haproxy", "library/haproxy:latest", "a.test:5000/b/c:1", "b/c:1", "a.test/c:9@sha256:12"} {
+		require.True(t, img.matches(same), same)
+	}
+	for _, other := range []string{"haproxy:2", "proxy", "quay.io/haproxy", "a.test:5000/b/c", "a.test:5000/b/c:1@sha256:56"} {
+		require.False(t, img.matches(other), other)
+	}
+}
+
+func TestEncryptionConfig(t *testing.T) {
+	const config = "{apiVersion: v1, kind: EncryptionConfiguration, resources: [{}]}"
+	const prefix = "apiserver_encryption_config_controller_"
+	loaded := func(text string) string {
+		return fmt.Sprintf(prefix+"last_config_info{hash=\"sha256:%x\"} 1\n", sha256.Sum256([]byte(text)))
+	}
+	reloaded := func(status string, after time.Duration) string {
+		return fmt.Sprintf(prefix+"automatic_reload_last_timestamp_seconds{status=%q} %g\n", status, float64(time.Now().Add(after).Unix()))
+	}
+	s := newSite(t)
+	s.put("keys.yaml", config)
+	restart := s.apiServer("", "--encryption-provider-config=/site/keys.yaml")
+	for _, proof := range []string{loaded(config), reloaded("success", time.Minute)} {
+		s.put("metrics", proof)
+		require.NoError(t, s.check(restart), proof)
+	}
+	for _, metrics := range []string{"", loaded("old"), reloaded("success", -time.Minute), reloaded("failure", time.Minute)} {
+		s.put("metrics", metrics)
+		require.ErrorContains(t, s.check(restart), "export the Secrets", metrics)
+	}
+	restart.Force = true
+	require.NoError(t, s.check(restart))
+	s.remove("keys.yaml")
+	require.ErrorContains(t, s.check(restart), "is missing")
+}
+
+func TestUnits(t *testing.T) {
+	s := newSite(t)
+	restart := Restart{Units: []string{"app"}}
+	files := map[string]string{
+		"properties":           "Id=app.service\nFragmentPath=@/app.service\n",
+		"app.service":          "ExecStart=/replaced\nEnvironmentFile=-@/none\nExecStartPre=-@/app -t\n",
+		"app.service.d/a.conf": "ExecStart=\nExecStart=+@/app $FLAGS --pid-file=@/no.pid\nEnvironmentFile=@/app.env\n",
+		"app.env":              `FLAGS="-f @/app.cfg"`,
+		"app.cfg":              "",
+		"app":                  "#!/bin/sh\n",
+	}
+	for name, text := range files {
+		s.put(name, text)
+	}
+	require.NoError(t, s.check(restart))
+	require.Contains(t, s.changed(restart), s.at("app.cfg"))
+	restart.Expected = []string{s.at("*.cfg")}
+	require.NotContains(t, s.changed(restart), s.at("app.cfg"))
+	for _, name := range []string{"app", "app.cfg", "app.env", "app.service"} {
+		s.remove(name)
+		require.ErrorContains(t, s.check(restart), "app would not start again, because "+s.at(name)+" (")
+		s.put(name, files[name])
+	}
+	s.put("app", "")
+	require.ErrorContains(t, s.check(restart), "is no program")
+	require.NoError(t, os.Chmod(s.at("app"), 0o644))
+	require.ErrorContains(t, s.check(restart), "is not executable")
+}
+
+// TestKubeletJudgesItsSettings has a shell answer as the kubelet of 1.34 does. The lab tries real ones.
+func TestKubeletJudgesItsSettings(t *testing.T) {
+	const port = "invalid configuration: port (--port) -1 must be between 1 and 65535, inclusive"
+	s := newSite(t)
+	require.NoError(t, os.Symlink("/bin/sh", s.at("kubelet")))
+	s.put("kubelet.service", "EnvironmentFile=-@/flags.env\nExecStart=@/kubelet @/answer $FLAGS\n")
+	s.put("answer", `fail() { echo "E0101 00:00:00.1 1 run.go:72] \"command failed\" err=\"$1\""; exit 1; }
+case $* in
+*--gone*) fail 'failed to parse kubelet flag: unknown flag: --gone' ;;
+*--version) echo Kubernetes v1.34.3 ;;
+*--max-pods=-1*) fail '[invalid configuration: maxPods (--max-pods) -1 must not be a negative number, `+port+`]' ;;
+*) fail '`+port+`' ;;
+esac`)
+	running := exec.CommandContext(t.Context(), "/bin/sh", "-c", "read line", "--hostname-override=other.test", "--v=2")
+	stdin, err := running.StdinPipe()
+	require.NoError(t, err)
+	require.NoError(t, running.Start())
+	defer func() { stdin.Close(); _ = running.Wait() }()
+	s.put("properties", fmt.Sprintf("Id=kubelet.service\nFragmentPath=@/kubelet.service\nMainPID=%d\n", running.Process.Pid))
+
+	restart := Restart{Units: []string{kubelet}}
+	require.ErrorContains(t, s.check(restart), "it runs with --hostname-override=other.test, which")
+	for _, flag := range []string{"--gone", "--max-pods=-1"} {
+		s.put("flags.env", "FLAGS=--hostname-override=other.test "+flag)
+		err := s.check(restart)
+		require.ErrorContains(t, err, "correct that in "+s.at("flags.env"))
+		require.NotContains(t, err.Error(), "--port")
+	}
+	s.put("flags.env", "FLAGS=--hostname-override=other.test")
+	require.NoError(t, s.check(restart))
+	require.Contains(t, s.changed(restart), s.at("kubelet")+" v1.34.3")
+}
+
+func TestPodNeedsAKubelet(t *testing.T) {
+	s := newSite(t)
+	s.program("systemctl", `printf '%s\n' LoadState=loaded ActiveState=inactive`)
+	restart := s.apiServer("")
+	restart.Node.Layout.Kubelet.Args = []string{"--config=" + s.at("config.yaml")}
+	s.put("config.yaml", "resolvConf: @/resolv.conf")
+	require.ErrorContains(t, s.check(restart), "the kubelet is not running")
+	s.planned = []engine.Change{{Subject: kubelet}}
+	require.ErrorContains(t, s.check(restart), "(resolvConf) is missing")
+	s.put("config.yaml", `resolvConf: ""`)
+	require.NoError(t, s.check(restart))
+}

@@ -1,0 +1,72 @@
+package restart
+
+import (
+	"context"
+	"slices"
+
+	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/startinputs"
+	"certbook/actions/kube"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// The engine calls the exported methods of this file, so that no step stops what would not start again.
+
+// MayNotStart reports whether one of the components of the host needs a closer look.
+func (a *RestartContainer) MayNotStart(ctx context.Context, p engine.Probe) bool {
+	n, err := startinputs.ReadNode(ctx, p)
+	restart := startinputs.Restart{Node: n, Components: n.Components(), RecreatesPods: true} // An earlier step may edit a manifest.
+	return err != nil || restart.IsDoubtful(ctx, p)
+}
+
+// CheckStart returns an error if one of the components that Check wants to restart would not start again.
+func (a *RestartContainer) CheckStart(ctx context.Context, p engine.Probe, changes []engine.Change) (startinputs.Preparation, error) {
+	restart := startinputs.Restart{Node: a.node, Force: a.Force, RecreatesPods: a.Method == "manifest"}
+	for _, change := range changes {
+		if !a.reloadsInTime(ctx, p, change.Subject) {
+			restart.Components = append(restart.Components, change.Subject)
+		}
+	}
+	return restart.Check(ctx, p)
+}
+
+// reloadsInTime reports whether a component needs no restart after all. Check may have come so soon after a new
+// certificate that the component had not reloaded it yet.
+func (a *RestartContainer) reloadsInTime(ctx context.Context, p engine.Probe, component string) bool {
+	n := a.node
+	m, exists := n.Layout.Pods.Component(component)
+	if !exists || inrun.IsPlan(p) || !a.awaitReload(ctx, p, n.Layout, m, n.Running) {
+		return false
+	}
+	change, _, err := a.judge(ctx, p, n.Runtime, n.Layout, m, n.Running)
+	return change == nil && err == nil
+}
+
+// leaveAPIServerToUser takes the API server out of the restarts of a repair, if it may have the only copy of an
+// encryption key. Any other run is refused for that.
+func (a *RestartContainer) leaveAPIServerToUser(ctx context.Context, p engine.Probe, res *engine.Result) {
+	isAPIServer := func(change engine.Change) bool { return change.Subject == kube.APIServer }
+	if inrun.IsRepair(p) && !a.Force && slices.ContainsFunc(res.Changes, isAPIServer) {
+		a.losesKeys = startinputs.LosesKeys(ctx, p, a.node.Layout)
+	}
+	if a.losesKeys == nil {
+		return
+	}
+	a.Components = slices.DeleteFunc(slices.Clone(a.Components), func(name string) bool { return name == kube.APIServer })
+	res.Changes = slices.DeleteFunc(res.Changes, isAPIServer)
+	problem, fix := display.SplitFixes(a.losesKeys)
+	what := display.Message("kube-apiserver is not restarted, because %s", problem)
+	res.Findings = append(res.Findings, engine.Finding{What: what, Cure: fix})
+}
+
+// MayNotStart reports whether the service needs a closer look.
+func (a *RestartService) MayNotStart(ctx context.Context, p engine.Probe) bool {
+	return startinputs.Restart{Units: a.MayRestart()}.IsDoubtful(ctx, p)
+}
+
+// CheckStart returns an error if the service is running, and would not start again.
+func (a *RestartService) CheckStart(ctx context.Context, p engine.Probe, _ []engine.Change) (startinputs.Preparation, error) {
+	restart := startinputs.Restart{Units: []string{a.Name}, NoDaemonReload: !a.DaemonReload, Force: a.Force, Expected: a.Reads}
+	return restart.Check(ctx, p)
+}

@@ -1,0 +1,131 @@
+//go:build full
+
+package renewal_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/actions/node/nodetest"
+	"certbook/cmd/internal/clitest"
+)
+
+const siteConfig = "{apiVersion: v1, kind: Config, resources: [a]}"
+
+// withSiteConfig starts masters on which a flag of a component names /etc/site.yaml. It returns that file of m3.
+func withSiteConfig(t *testing.T, validFor time.Duration, component, flag string) (clitest.Sandbox, string) {
+	s := clitest.NewSandbox(t, validFor, func(root string) {
+		manifest := root + "/etc/kubernetes/manifests/" + component + ".yaml"
+		program := "    - " + component + "\n"
+		require.Contains(t, nodetest.Text(t, manifest), program)
+		nodetest.Put(t, manifest, strings.Replace(nodetest.Text(t, manifest), program, program+"    - "+flag+"=/etc/site.yaml\n", 1), 0o600)
+		nodetest.Put(t, root+"/etc/site.yaml", siteConfig, 0o600)
+	})
+	return s, s.Dir + "/m3/etc/site.yaml"
+}
+
+func hookBeforeHost(t *testing.T, step string) string {
+	file := filepath.Join(t.TempDir(), "hook.yaml")
+	nodetest.Put(t, file, "{version: 1, name: hook, insert: [{at: before_host, steps: ["+step+"]}]}", 0o600)
+	return file
+}
+
+func TestNoHostChangesIfOneWouldNotRestart(t *testing.T) {
+	t.Parallel()
+	s, config := withSiteConfig(t, 24*time.Hour, "kube-controller-manager", "--leader-migration-config")
+	isRefused := func(args ...string) {
+		t.Helper()
+		before := s.KubernetesFiles()
+		if args[0] != "rollback" {
+			args = append(args, "-i", s.Inventory)
+		}
+		code, stdout, stderr := clitest.Certbook(t, append(args, "--run-dir", s.Runs)...)
+		require.Equal(t, 1, code, args)
+		require.Contains(t, stdout+stderr, "kube-controller-manager would not start again, because /etc/site.yaml", args)
+		require.Equal(t, before, s.KubernetesFiles(), args)
+	}
+	require.NoError(t, os.Remove(config))
+	for _, playbook := range []string{"renew", "classic", "extend-ca", "rotate-ca", "rotate-sa-key"} {
+		isRefused("plan", playbook)
+		isRefused("run", playbook, "--yes")
+	}
+	isRefused("run", "--yes", "-f", hookBeforeHost(t, "{id: drain, action: run-command, with: {argv: [mkdir, /drained], harmless: true}}"))
+	require.NoDirExists(t, s.Dir+"/m1/drained")
+	require.NoDirExists(t, s.Dir+"/m1/var/backups/certbook")
+
+	mayFix := hookBeforeHost(t, "{id: fix, action: run-command, with: {argv: ['true'], undo: ['true']}}")
+	require.Contains(t, s.Ends(0, "plan", "-f", mayFix), "unless an earlier step fixes this")
+	fixes := hookBeforeHost(t, "{id: fix, action: write-file, with: {dest: /etc/site.yaml, text: '"+siteConfig+"'}}")
+	require.NotContains(t, s.Ends(0, "run", "--yes", "-f", fixes), "also applies")
+
+	nodetest.Put(t, config, siteConfig+" # managed", 0o600)
+	renewal := s.Ends(0, "run", "--yes", "--set", "force=true")
+	require.Contains(t, renewal, "since its start: /etc/site.yaml")
+	require.NoError(t, os.Remove(s.Dir+"/m2/etc/site.yaml"))
+	isRefused("rollback", regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(renewal), "--yes")
+	s.Ends(0, "run", "--yes") // Nothing is due, so nothing restarts.
+}
+
+func TestRestartIsCheckedAgainInItsTurn(t *testing.T) {
+	t.Parallel()
+	s, _ := withSiteConfig(t, 24*time.Hour, "kube-controller-manager", "--leader-migration-config")
+	before := s.KubernetesFiles()
+	breaks := hookBeforeHost(t, "{id: breaks, action: write-file, with: {dest: /etc/site.yaml, text: '['}}")
+	code, stdout, stderr := clitest.Certbook(t, "run", "--yes", "-f", breaks, "-i", s.Inventory, "--run-dir", s.Runs)
+	require.NotZero(t, code)
+	require.Contains(t, stdout+stderr, "is not valid YAML")
+	require.Equal(t, before, s.KubernetesFiles())
+}
+
+func TestRepairIsNotRefusedForAStartInput(t *testing.T) {
+	t.Parallel()
+	s, config := withSiteConfig(t, -time.Hour, "kube-controller-manager", "--leader-migration-config")
+	require.NoError(t, os.Remove(config))
+	require.Contains(t, s.Ends(0, "repair", "--yes", "--run-dir", s.Runs), "would not start again")
+}
+
+// TestPlanFailsWhereTheRunWould breaks each query of a run in turn.
+func TestPlanFailsWhereTheRunWould(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 24*time.Hour, func(root string) {
+		for _, program := range []string{"systemctl", "crictl", "kubeadm", "kubectl"} {
+			nodetest.Put(t, root+"/usr/local/bin/"+program, `#!/bin/sh
+for verb; do case $verb in -* | */*) ;; *) break ;; esac; done
+echo "`+program+` $verb" >>'`+root+`/calls'
+if grep -qsx "`+program+` $verb" '`+root+`/broken'; then echo too old >&2; exit 1; fi
+exec '`+root+`/usr/bin/`+program+`' "$@"
+`, 0o755)
+		}
+	})
+	dependent := filepath.Join(t.TempDir(), "dependent.yaml")
+	nodetest.Put(t, dependent, `{version: 1, name: dependent, plays: [{name: p, hosts: masters, serial: 1, steps: [
+  {id: file, action: write-file, with: {dest: /etc/note, text: "${run.id}"}},
+  {id: kubelet, action: restart-service, when: steps.file.changed, with: {name: kubelet}},
+  {id: pods, action: restart-container, when: steps.file.changed, with: {components: [kube-scheduler], force: true}},
+  {id: renew, action: renew-certs, with: {names: [admin.conf], force: true}}]}]}`, 0o600)
+	fails := func(args ...string) bool {
+		code, _, _ := clitest.Certbook(t, append(args, "--limit", "m1", "-i", s.Inventory, "--run-dir", s.Runs)...)
+		return code != 0 && code != 3 // 3 only asks for attention.
+	}
+	for _, playbook := range [][]string{{"renew", "--set", "force=true"}, {dependent}} {
+		plan, run := append([]string{"plan"}, playbook...), append([]string{"run", "--yes"}, playbook...)
+		nodetest.Put(t, s.Dir+"/m1/broken", "", 0o600)
+		require.False(t, fails(run...))
+		queries := slices.Compact(slices.Sorted(strings.Lines(nodetest.Text(t, s.Dir+"/m1/calls"))))
+		isChange := func(call string) bool {
+			return slices.Contains([]string{"restart", "daemon-reload", "stop", "certs", "init"}, strings.Fields(call)[1])
+		}
+		require.Contains(t, queries, "systemctl show\n")
+		for _, query := range slices.DeleteFunc(queries, isChange) {
+			nodetest.Put(t, s.Dir+"/m1/broken", query, 0o600)
+			require.Equal(t, fails(plan...), fails(run...), "%s: %s", playbook[0], query)
+		}
+	}
+}
