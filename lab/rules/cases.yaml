@@ -155,6 +155,8 @@ docs/development/failures.md:
     sources: [s46]
 
   # Restarts
+  - case: A component would not start again.
+    tests: [lab/e2e TestStartInputs, cmd/acceptance/renewal TestNoHostChangesIfOneWouldNotRestart]
   - case: Static pods do not restart by themselves.
     tests: [actions/restart TestRestartContainer, actions/restart TestArm]
     sources: [s18]
