@@ -273,7 +273,8 @@ func (s *stepRun) reapply(ctx context.Context, a *appliedStep) bool {
 	attempts := max(a.step.Retry.Attempts, reapplyAttempts)
 	for s.attempt = 1; ; s.attempt++ {
 		_, _, err = s.checkAndApply(ctx, follower)
-		triesAgain := err != nil && s.attempt < attempts && s.Sleep(ctx, reapplyPause) == nil
+		isSecondFailure := s.hasFailed() && s.intent != nil // Another restart would only delay the report.
+		triesAgain := err != nil && !isSecondFailure && s.attempt < attempts && s.Sleep(ctx, reapplyPause) == nil
 		if !triesAgain {
 			s.endRevert(err)
 			return err == nil

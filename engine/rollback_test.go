@@ -75,13 +75,22 @@ func TestFollowersRunAfterReverts(t *testing.T) {
 	require.Contains(t, w.story("m1"), "f1:revert-failed")
 }
 
+func TestFailedRestartIsTriedOnceMore(t *testing.T) {
+	w := newWorld()
+	w.fail["m1 set f"] = -1
+	rep := w.run(t, one("  - {id: a, action: put, with: {key: a}}\n  - {id: f, action: follow, with: {key: f, of: a}}\n"))
+	require.Equal(t, "m1 set a, m1 set f, m1 undo a, m1 set f", w.did())
+	require.Empty(t, w.slept)
+	require.Equal(t, engine.OutcomePartial, rep.Outcome)
+}
+
 type keptError struct{ error }
 
 func (keptError) KeptOnPurpose() {}
 
 func TestKeptFilesDoNotRepeatTheFailedFollower(t *testing.T) {
 	kept := keptError{errors.New("the old one has expired")}
-	for undoError, want := range map[error]int{errors.Join(kept): 1, errors.Join(kept, errors.New("disk full")): 4} {
+	for undoError, want := range map[error]int{errors.Join(kept): 1, errors.Join(kept, errors.New("disk full")): 2} {
 		w, restarts := newWorld(), 0
 		w.hook["m1 undo a"] = func(context.Context) error { return undoError }
 		w.hook["m1 set f"] = func(context.Context) error {
