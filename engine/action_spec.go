@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 
@@ -134,10 +135,21 @@ func (s Spec) effect(a Action) Effect {
 	return s.Effect
 }
 
+// insteadOfRestart has the verbs for what an action may do in place of a restart, by the new state in [Change.To].
+var insteadOfRestart = map[string]string{"reloaded": "reload", "stopped": "stop"}
+
+// verbFor returns what the action does to make some changes.
+func (s Spec) verbFor(changes ...Change) string {
+	if s.OnlyRestarts && len(changes) == 1 {
+		return cmp.Or(insteadOfRestart[changes[0].To], s.Verb)
+	}
+	return s.Verb
+}
+
 // restartedBy returns what the action restarts to make some changes.
 func (s Spec) restartedBy(changes []Change) (names []string) {
 	for _, change := range changes {
-		if s.OnlyRestarts {
+		if s.OnlyRestarts && s.verbFor(change) == s.Verb {
 			names = append(names, change.Subject)
 		} else if change.Restarts != "" {
 			names = append(names, change.Restarts)

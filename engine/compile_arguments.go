@@ -100,6 +100,7 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 		bound.mayRestart = restarter.MayRestart()
 		bound.startChecker, _ = action.(startChecker)
 	}
+	bound.stateKeeper, _ = action.(stateKeeper)
 	hasNoErrors := decoder.Empty() && b.errs.Len() == errsBefore
 	if hasNoErrors && len(ev.deferred) == 0 { // Validate would mistake a deferred value for a missing one.
 		if err := validate(action); b.isExcused(err) {

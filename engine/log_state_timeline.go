@@ -265,7 +265,7 @@ func mergeChanges(earlier, later []Change) []Change {
 func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 	s := StepReport{
 		ID: e.Step, Action: e.Action, On: e.On, Play: e.Play,
-		Effect: spec.Effect, Verb: spec.Verb, Object: spec.Object, Role: spec.Role,
+		Effect: spec.Effect, Object: spec.Object, Role: spec.Role,
 		Status: statusAfter[e.Kind], Reason: cmp.Or(e.Error, e.Message),
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: postponement(e),
 		FromOverlay: e.Overlay != "", Name: e.Overlay, Finally: e.Finally,
@@ -291,6 +291,7 @@ func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 			s.Changes = earlier.intent
 		}
 	}
+	s.Verb = spec.verbFor(s.Changes...)
 	return s
 }
 

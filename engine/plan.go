@@ -180,6 +180,8 @@ type boundStep struct {
 
 	startChecker startChecker // the action with the arguments that are known before the run, or nil
 
+	stateKeeper stateKeeper // It is nil for most actions.
+
 	mayRestart []string // see Restarter
 	isExcused  bool     // An earlier release has begun the run with arguments that a new run must not have.
 }

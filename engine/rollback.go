@@ -269,6 +269,7 @@ func (s *stepRun) reapply(ctx context.Context, a *appliedStep) bool {
 		return false
 	}
 	follower := a.action.(Follower)
+	recallLoggedState(follower, a.earlier)
 	follower.Follow()
 	attempts := max(a.step.Retry.Attempts, reapplyAttempts)
 	for s.attempt = 1; ; s.attempt++ {

@@ -58,6 +58,7 @@ func (s *stepRun) mustFollowAgain() bool {
 func (s *stepRun) newUndoAction(attempts []Attempt) (Action, error) {
 	action, err := s.earlierAction(attempts)
 	if follower, ok := action.(Follower); ok {
+		recallLoggedState(follower, attempts)
 		follower.Follow()
 		return follower, nil
 	}

@@ -32,6 +32,8 @@ type hostState struct {
 
 	areRestartsChecked bool // The run has looked ahead to all restarts on the host.
 
+	firstStates map[string]map[string]string // by step: see stateKeeper
+
 	outcome    Outcome
 	err        error
 	dirty      bool // Something was changed and not reverted.

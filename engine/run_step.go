@@ -76,6 +76,7 @@ func (s *stepRun) run(ctx context.Context) {
 	case s.plan.Run.Plan:
 		s.preview(ctx, action)
 	default:
+		s.recallFirstState(ctx, action)
 		s.runWithRetries(ctx, bound, action)
 	}
 }
@@ -288,7 +289,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 	report := &StepReport{
 		ID: s.step.ID, Name: s.step.Name, Action: s.step.Action, On: s.step.On,
 		Play: s.play.Name, Finally: s.inFinally(),
-		Effect: s.step.bound(s.h.name).effect, Verb: s.step.spec.Verb, Object: s.step.spec.Object, Role: s.step.spec.Role,
+		Effect: s.step.bound(s.h.name).effect, Object: s.step.spec.Object, Role: s.step.spec.Role,
 
 		FromOverlay: s.FromOverlay != nil && s.FromOverlay(s.step.ID, s.step.Action),
 
@@ -305,6 +306,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 	if status == StatusChanged {
 		report.Changes = s.intent
 	}
+	report.Verb = s.step.spec.verbFor(report.Changes...)
 	report.Restarts = s.step.spec.restartedBy(report.Changes)
 	if status == StatusPending {
 		report.Restarts = s.step.bound(s.h.name).mayRestart

@@ -18,7 +18,7 @@ type habit struct{ names, instead string }
 
 var ansibleModules = []habit{
 	{"debug", `use print, as in with: {message: "${steps.ID.stdout}"}`},
-	{"command", "use run-command, as in with: {argv: [systemctl, reload, haproxy]}"},
+	{"command", "use run-command, as in with: {argv: [systemctl, start, haproxy]}"},
 	{"shell raw script", "use run-command, as in with: {argv: [sh, -c, SCRIPT]}; in the script, write a shell's ${NAME} as $${NAME}"},
 	{"copy", "use copy-file, with from: controller for a file of this machine; for a text, use write-file"},
 	{"fetch", "use copy-file with to: controller; a file with a key also needs secret: true, and a dest below certbook-exchange/"},
@@ -26,7 +26,7 @@ var ansibleModules = []habit{
 	{"lineinfile blockinfile replace", "write the whole file with write-file, or run sed with run-command, after a backup-dir that can restore the file"},
 	{"file", "copy-file and write-file create directories, and set mode and owner; to remove or link, run rm or ln with run-command"},
 	{"pause", `use wait-for or wait-ready to wait for something, confirm to ask a person, or run-command with: {argv: [sleep, "30"], harmless: true}`},
-	{"service systemd systemd_service", "use restart-service; for anything but a restart, run systemctl with run-command"},
+	{"service systemd systemd_service", "use restart-service; for anything but a restart or a reload, run systemctl with run-command"},
 	{"stat slurp find", "run test, cat or find with run-command and read_only: true, and read steps.ID.rc or steps.ID.stdout"},
 	{"archive synchronize", "use backup-dir for a backup, or run tar or rsync with run-command"},
 	{"uri", "use http-request"},

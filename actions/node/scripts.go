@@ -13,6 +13,5 @@ var scripts embed.FS
 var (
 	lastLines       = script.Read(scripts, "last-lines.sh")
 	processesScript = script.Read(scripts, "processes.sh")
-	unitScript      = script.Read(scripts, "unit.sh")
 	whichScript     = script.Read(scripts, "which.sh")
 )

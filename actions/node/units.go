@@ -1,16 +1,12 @@
 package node
 
 import (
-	"certbook/actions/kube/cri"
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
-	"certbook/actions/internal/model/refusal"
+	"certbook/actions/internal/hostio/systemd"
+	"certbook/actions/kube/cri"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -26,48 +22,11 @@ type Unit struct {
 
 // ShowUnit returns the state of a systemd unit. If it does not exist, Load is not-found.
 func ShowUnit(ctx context.Context, p engine.Probe, name string) (Unit, error) {
-	out, err := p.Query(ctx, engine.Script("systemctl show "+name, unitScript, name))
-	if err != nil {
-		return Unit{}, refusal.OfProgram(err, "systemctl")
-	}
-	var u Unit
-	var began, uptime, now float64 // seconds
-	var start string
-	for line := range strings.Lines(string(out.Stdout)) {
-		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		number, _ := strconv.ParseFloat(value, 64) // 0 for what is not a number
-		switch key {
-		case "LoadState":
-			u.Load = value
-		case "ActiveState":
-			u.Active = value
-		case "SubState":
-			u.Sub = value
-		case "UnitFileState":
-			u.file = value
-		case "CanReload":
-			u.CannotReload = value == "no"
-		case "InvocationID":
-			u.Invocation = value
-		case "ExecMainStartTimestampMonotonic":
-			began, start = number/1e6, value
-		case "Uptime":
-			uptime = number
-		case "Now":
-			now = number
-		}
-	}
-	if began > 0 {
-		u.Invocation = cmp.Or(u.Invocation, start) // systemd has no InvocationID before 232
-	}
-	// A start in the future shows that the clocks differ. The unit then counts as older than any file.
-	if began > 0 && uptime+1 > began && now > 0 {
-		u.Started = time.UnixMicro(int64((now - uptime + began) * 1e6)).UTC()
-	}
-	if u.Load == "" {
-		return u, fmt.Errorf("systemctl show %s: no LoadState in its output", name)
-	}
-	return u, nil
+	u, err := systemd.Show(ctx, p, name)
+	return Unit{
+		Load: u.Load, Active: u.Active, Sub: u.Sub, file: u.FileState,
+		Invocation: u.Invocation, Started: u.Started, CannotReload: u.CannotReload,
+	}, err
 }
 
 // RestartUnit restarts a systemd unit, after a daemon-reload if reload is set.

@@ -4,37 +4,38 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
-	"slices"
 	"strings"
 	"time"
 
-	"certbook/actions/internal/hostio/age"
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
-	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
 )
 
-// RestartService restarts a systemd service.
+// RestartService restarts or reloads a systemd service.
 type RestartService struct {
 	Name         string          `yaml:"name" required:"true" examples:"[kubelet, haproxy]" doc:"the unit, for example kubelet or kubelet.service"`
-	Reads        []string        `yaml:"reads" examples:"[[/etc/kubernetes/admin.conf]]" doc:"files (or patterns) that the service reads only at startup"`
+	Reads        []string        `yaml:"reads" examples:"[[/etc/kubernetes/admin.conf]]" doc:"files (or patterns) that the service reads only at startup or on a reload"`
+	Reload       bool            `yaml:"reload" doc:"reload it instead, if it is running; the unit must have ExecReload"`
 	Force        bool            `yaml:"force" doc:"restart it even if it was started after these files were written"`
 	DaemonReload bool            `yaml:"daemon_reload" default:"true" doc:"run 'systemctl daemon-reload' first"`
 	Optional     bool            `yaml:"optional" doc:"do nothing if the host has no such unit"`
 	HealthURL    string          `yaml:"health_url" examples:"[\"http://127.0.0.1:8080/healthz\"]" doc:"an http or https URL that must return 200 afterwards, requested from the host; for the kubelet the default is taken from its configuration"`
 	Wait         schema.Duration `yaml:"wait" default:"2m" doc:"how long to wait until the service is active and healthy"`
 
-	follows   bool // A rollback has changed the files again.
-	restarted bool
-	before    node.Unit
-	health    string // URL, or ""
+	follows bool      // A rollback has changed the files again.
+	done    operation // It is what systemctl has last done for the step, or "".
+	failed  bool      // The last command has failed, or the service has exited after it.
+	before  systemd.Unit
+	health  string // URL, or ""
+
+	beforeRun, beforeStep serviceState
+	exitsAsBefore         bool // A rollback has brought back the files with which the service kept exiting.
 }
 
 // RestartServiceSpec describes the action restart-service.
@@ -46,12 +47,20 @@ func RestartServiceSpec() engine.Spec {
 		Object:             "service",
 		Scope:              engine.ScopeAnyHost,
 		RestartsKubernetes: includesKubelet,
-		Summary:            "restart a systemd service and wait until it is active and healthy",
+		Summary:            "restart or reload a systemd service, and check that it stays up",
 		Doc: `Without reads, the service is restarted once. With reads, it is restarted only if
-one of these files was written after it was started, or if it is not running. If
-the unit does not exist, the error lists units with similar names, unless optional is
-set. An entry of reads that matches no file is a warning. So is a health_url that
-fails while no restart is needed.
+it is not running, or if one of these files was written, moved or linked into place
+since it was started. A new mode or owner also counts, except for the certificates
+of Kubernetes. An entry of reads that matches no file is a warning. So is a
+health_url that fails while no restart is needed.
+
+The service must then stay up for 5 seconds, or for 2 after a restart with
+health_url, but no longer than wait. If it exits, the step fails and quotes its log.
+A oneshot unit only has to succeed.
+
+A rollback restores the files, and then restarts or reloads the service again. If
+the service did not run before, the rollback stops it. It never stops the kubelet,
+the container runtime or the control plane.
 
 Restarting the kubelet does not restart static pods; see restart-container. If the
 kubelet keeps exiting, the step fails within 30 seconds and quotes its log.`,
@@ -69,7 +78,7 @@ var (
 )
 
 // Follow implements engine.Follower.
-func (a *RestartService) Follow() { a.restarted, a.follows = false, true }
+func (a *RestartService) Follow() { a.done, a.follows = "", true }
 
 // Validate implements engine.Validator.
 func (a *RestartService) Validate() error {
@@ -90,9 +99,9 @@ func (a *RestartService) Validate() error {
 var unitDirs = []string{"/etc/systemd", "/run/systemd", "/lib/systemd", "/usr/lib/systemd", "/usr/local/lib/systemd"}
 
 // unit returns the state of the service, which must exist unless it is optional.
-func (a *RestartService) unit(ctx context.Context, p engine.Probe) (node.Unit, error) {
-	u, err := node.ShowUnit(ctx, p, a.Name)
-	if err == nil && u.Load == "not-found" && !a.Optional {
+func (a *RestartService) unit(ctx context.Context, p engine.Probe) (systemd.Unit, error) {
+	u, err := systemd.Show(ctx, p, a.Name)
+	if err == nil && u.Load == "not-found" && !a.Optional && !a.belongsStopped(u) {
 		err = refusal.Of(a.notFound(ctx, p), unitDirs...)
 	}
 	return u, err
@@ -146,56 +155,69 @@ func (a *RestartService) MayRestart() []string {
 // Check implements engine.Action.
 func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	u, err := a.unit(ctx, p)
-	if err != nil || u.Load == "not-found" {
+	switch {
+	case err != nil:
 		return engine.Result{}, err
+	case a.belongsStopped(u):
+		return a.checkStopped(u), nil
+	case u.Load == "not-found" || a.exitsAsBefore:
+		return engine.Result{}, nil
 	}
 	res, err := a.checkUnit(ctx, p, u)
-	if err != nil || a.follows { // A rollback may have removed what the service reads.
+	if err != nil {
 		return res, err
+	}
+	if a.follows { // A rollback may have removed what the service reads.
+		a.warnIfLeftRunning(ctx, u)
+		return res, nil
 	}
 	if len(res.Changes) > 0 && u.Load == "masked" {
 		masked := display.Errorf("%s is masked, so systemd does not start it; run 'systemctl unmask %s' first", a.Name, a.Name)
 		return engine.Result{}, refusal.Of(masked, unitDirs...)
 	}
+	if getsNewDefinition := a.DaemonReload && u.NeedsDaemonReload; a.Reload && u.CannotReload && !getsNewDefinition {
+		noReload := display.Errorf("systemd cannot reload %s, because it has no ExecReload; "+
+			"remove 'reload: true' to restart it", a.Name)
+		return engine.Result{}, refusal.Of(noReload, unitDirs...)
+	}
 	res.Warnings, err = a.warnOfReads(ctx, p)
-	if staysAsItIs := len(res.Changes) == 0 && !a.restarted; staysAsItIs {
+	if staysAsItIs := len(res.Changes) == 0 && a.done == ""; staysAsItIs {
 		res.Warnings = append(res.Warnings, a.warnOfHealth(ctx, p)...)
 	}
 	return res, err
 }
 
-// checkUnit says whether a unit that exists must be restarted, or proves that it was.
-func (a *RestartService) checkUnit(ctx context.Context, p engine.Probe, u node.Unit) (engine.Result, error) {
-	change := engine.Change{Subject: a.Name, To: "restarted", Before: map[string]string{"invocation": u.Invocation, "started": u.Started.Format(time.RFC3339)}}
+// checkUnit says whether a unit that exists must be restarted or reloaded, or proves that it was.
+func (a *RestartService) checkUnit(ctx context.Context, p engine.Probe, u systemd.Unit) (engine.Result, error) {
+	if !a.follows {
+		a.beforeStep = cmp.Or(a.beforeStep, stateOf(u))
+	}
+	change := a.newChange(u, a.operationFor(u))
 	switch {
-	case u.Active != "active":
-		change.From = u.Active + " (" + u.Sub + ")"
-	case a.restarted:
-		if u.Invocation != "" && u.Invocation == a.before.Invocation {
-			return engine.Result{}, fmt.Errorf("%s was restarted, but is still the same process", a.Name)
-		}
-		if a.health != "" {
-			if problem := node.HealthProblem(ctx, p, nil, a.health); problem != "" {
-				change.From, change.To = problem, "healthy"
-				return engine.Result{Changes: []engine.Change{change}}, nil
-			}
-		}
-		change.From, change.To = "running", "restarted"
-		change.After = map[string]string{"invocation": u.Invocation, "started": u.Started.Format(time.RFC3339)}
-		return engine.Result{Done: []engine.Change{change}}, nil
+	case !isUp(u): // Its state is the reason.
+	case a.failed:
+		change.Why = display.Message("the last attempt has failed")
+	case a.done != "":
+		return a.prove(ctx, p, u)
+	case a.follows && (a.Reload || u.RunsToCompletion()): // An attempt that was cut off has left no stamp.
+		change.Why = display.Message("it must read the restored files")
 	case a.Force:
-		change.From, change.Why = display.Message("running"), display.Message("forced")
+		change.Why = display.Message("forced")
 	case len(a.Reads) == 0:
-		change.From, change.Why = display.Message("running"), display.Message("at every run, because the step names no files in reads")
+		change.Why = display.Message("at every run, because the step names no files in reads")
 	default:
-		newer, err := a.unreadFile(ctx, p, u.Started)
+		newer, err := a.unreadFile(ctx, p, u)
 		if err != nil {
 			return engine.Result{}, err
 		}
-		if newer == "" {
-			return engine.Result{}, nil
+		if newer != "" {
+			change.From = "older than " + newer
+			break
 		}
-		change.From = "older than " + newer
+		if exits, err := a.exitsSoon(ctx, p, u); err != nil || !exits {
+			return engine.Result{}, err
+		}
+		change.Why = display.Message("it does not stay up")
 	}
 	if a.isKubelet() {
 		change.Cost = node.KeepsAPI(node.KubeletRestart)
@@ -204,104 +226,40 @@ func (a *RestartService) checkUnit(ctx context.Context, p engine.Probe, u node.U
 	return engine.Result{Changes: []engine.Change{change}}, nil
 }
 
-// unreadFile returns the first file that was written after the service was started, or would be written in this plan.
-func (a *RestartService) unreadFile(ctx context.Context, p engine.Probe, started time.Time) (string, error) {
-	files, err := p.ReadFiles(ctx, a.Reads...)
-	if err != nil {
-		return "", err
+// prove is checkUnit for a unit that is up after Apply.
+func (a *RestartService) prove(ctx context.Context, p engine.Probe, u systemd.Unit) (engine.Result, error) {
+	isSameProcess := u.Invocation != "" && u.Invocation == a.before.Invocation && u.Activation == a.before.Activation
+	if a.done == restartUnit && isSameProcess {
+		return engine.Result{}, fmt.Errorf("%s was restarted, but is still the same process", a.Name)
 	}
-	for _, f := range files {
-		if age.OfProcess(ctx, p, started, kube.File(f)) != age.Older {
-			continue
-		}
-		if a.isKubelet() && isKubeletsOwnCertificate(ctx, p, f) {
-			continue
-		}
-		return f.Path, nil
+	change := a.newChange(a.before, a.done)
+	if problem := a.problem(ctx, p, u); problem != "" {
+		change.From, change.To = problem, "healthy"
+		return engine.Result{Changes: []engine.Change{change}}, nil
 	}
-	isPlain := func(pattern string) bool {
-		return slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == pattern && f.Err == "" })
-	}
-	for _, pattern := range a.Reads {
-		if !isPlain(pattern) && getsNewFile(ctx, p, pattern) {
-			return pattern, nil
-		}
-	}
-	// A rollback may also remove a file, or turn a link to an older one. No date shows that.
-	for _, pattern := range a.Reads {
-		isPlainFile := slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == pattern && f.Target == "" && !f.ModTime.IsZero() })
-		if a.follows && !isPlainFile {
-			return pattern, nil
-		}
-	}
-	return "", nil
+	change.After = processOf(u)
+	return engine.Result{Done: []engine.Change{change}}, nil
 }
 
-// getsNewFile reports whether an earlier step of a plan would write into a directory that matches a pattern. That
-// gives the directory a new date.
-func getsNewFile(ctx context.Context, p engine.Probe, pattern string) bool {
-	files, _ := p.ReadFiles(ctx, path.Join(pattern, "*")) // The directory may be too large to be read.
-	return slices.ContainsFunc(files, func(f engine.File) bool { return f.Pending })
-}
-
-func (a *RestartService) isKubelet() bool { return strings.TrimSuffix(a.Name, ".service") == "kubelet" }
-
-// isKubeletsOwnCertificate reports whether the kubelet has made the certificate in a file, and serves it. It writes
-// that file just after its start, so the dates would call for a restart that changes nothing.
-func isKubeletsOwnCertificate(ctx context.Context, p engine.Probe, f engine.File) bool {
-	chain, err := certificate.ParseChain(f.Data)
-	if err != nil || f.Pending || !kube.SelfMade(chain[0]) {
-		return false
+// newChange returns the restart or reload of a unit, with what its rollback has to know.
+func (a *RestartService) newChange(u systemd.Unit, op operation) engine.Change {
+	change := engine.Change{Subject: a.Name, From: display.Message("running"), To: "restarted", Before: processOf(u)}
+	if !u.IsRunning() {
+		change.From = u.State()
 	}
-	layout, err := node.Survey(ctx, p)
-	if err != nil {
-		return false
+	if op == reloadUnit {
+		change.To = "reloaded"
 	}
-	served, err := node.ServedLeaf(ctx, p, layout.Kubelet.Address)
-	return err == nil && served.Equal(chain[0])
-}
-
-// Apply implements engine.Applier.
-func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
-	before, err := a.unit(ctx, h)
-	if err != nil {
-		return err
-	}
-	a.before = before
-	a.health = a.HealthURL
-	var watch *startup.Watch
-	if a.isKubelet() {
-		layout, err := node.Survey(ctx, h)
-		if err != nil && a.health == "" {
-			return err
+	for key, state := range map[string]serviceState{beforeRunKey: a.beforeRun, beforeStepKey: a.beforeStep} {
+		if state != "" {
+			change.Before[key] = string(state)
 		}
-		a.health, watch = cmp.Or(a.health, layout.Kubelet.HealthURL), startup.ForKubelet(h, layout)
 	}
-	if err := node.RestartUnit(ctx, h, a.Name, a.DaemonReload); err != nil {
-		return err
-	}
-	a.restarted = true
-	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
-	defer cancel()
-	return node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
-		problem, err := a.problem(ctx, h)
-		if err == nil && problem != "" && watch != nil {
-			err = watch.Check(ctx)
-		}
-		return err == nil && problem == "", problem, err
-	})
+	return change
 }
 
-// problem says why the service is not active and healthy, or returns "".
-func (a *RestartService) problem(ctx context.Context, p engine.Probe) (string, error) {
-	u, err := a.unit(ctx, p)
-	switch {
-	case err != nil:
-		return "", err
-	case u.Active != "active":
-		return fmt.Sprintf("%s is %s (%s)", a.Name, u.Active, u.Sub), nil
-	case a.health == "":
-		return "", nil
-	}
-	return node.HealthProblem(ctx, p, nil, a.health), nil
+func processOf(u systemd.Unit) map[string]string {
+	return map[string]string{"invocation": u.Invocation, "started": u.Started.Format(time.RFC3339)}
 }
+
+func (a *RestartService) isKubelet() bool { return a.shortName() == "kubelet" }

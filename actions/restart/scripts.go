@@ -13,4 +13,6 @@ var scripts embed.FS
 var (
 	armScript    = script.Read(scripts, "arm.sh")
 	disarmScript = script.Read(scripts, "disarm.sh")
+
+	pathTimesScript = script.Read(scripts, "path-times.sh")
 )

@@ -8,4 +8,4 @@ import (
 	"certbook/engine/host/hosttest"
 )
 
-func TestEachShell(t *testing.T) { hosttest.EachShell(t, TestArm) }
+func TestEachShell(t *testing.T) { hosttest.EachShell(t, TestArm, TestMovedFile) }

@@ -186,7 +186,9 @@ func (s Style) past(verb string) string {
 		return translated
 	}
 	word, rest, _ := strings.Cut(verb, " ")
-	irregular := map[string]string{"write": "wrote", "run": "ran", "make": "made", "set": "set", "put": "put", "send": "sent"}
+	irregular := map[string]string{
+		"write": "wrote", "run": "ran", "make": "made", "set": "set", "put": "put", "send": "sent", "stop": "stopped",
+	}
 	switch {
 	case irregular[word] != "":
 		word = irregular[word]

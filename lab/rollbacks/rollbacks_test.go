@@ -60,7 +60,7 @@ func TestASecondRollbackRestartsTheService(t *testing.T) {
 	s := newScene(t, built(t), 1)
 	steps := []step{
 		{"write", "write-file", arguments{"dest": file, "text": "run"}},
-		{"restart", "restart-service", arguments{"name": "proxy", "reads": []string{file}}},
+		{"restart", "restart-service", arguments{"name": "proxy", "wait": "100ms", "reads": []string{file}}},
 	}
 	s.writePlaybook(steps, false)
 	_, code := s.run(steps, -1)

@@ -107,7 +107,7 @@ var byLine = map[string]string{
 	"actions/gate/obstacles.go obstacles":                         "numbers, and command lines without newlines",
 	"actions/gate/preflight.go judge":                             "numbers, and paths of root's",
 	"actions/restart/restart_service.go notFound":                 "names of units",
-	"actions/node/units.go ShowUnit":                              "properties of a unit",
+	"actions/internal/hostio/systemd/unit.go Show":                "properties of a unit",
 	"engine/history/checkpoints.go WriteCheckpoint":               "names in a directory of root's, of which only those of one form count",
 }
 

@@ -1,3 +1,4 @@
 // Package services has the tests of other_certificates with a real haproxy and a real etcd on loopback. openssl
-// and etcdctl judge the results. The tests need the build tag full, but no root.
+// and etcdctl judge the results. The tests of restart-service use a real systemd in namespaces of its own, and need
+// root. All need the build tag full.
 package services

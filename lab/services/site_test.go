@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -55,13 +56,14 @@ type site struct {
 	t       *testing.T
 	dir     string
 	program string
+	enter   []string // It is the command that runs another one in the namespaces of the site, if it has any.
 }
 
 func newSite(t *testing.T) site {
 	t.Helper()
 	file, err := program()
 	require.NoError(t, err)
-	return site{t, t.TempDir(), file}
+	return site{t: t, dir: t.TempDir(), program: file}
 }
 
 // withMasters starts the three simulated masters, whose own certificates are not due.
@@ -106,7 +108,8 @@ func (s site) try(line string) (code int, output string) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.t.Context()), 5*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-ec", line)
+	argv := slices.Concat(s.enter, []string{"sh", "-ec", line})
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Dir = s.dir
 	cmd.Env = append(os.Environ(), "CERTBOOK_SANDBOX="+s.dir, "CERTBOOK_RUN_DIR="+s.dir+"/runs", "LC_ALL=C")
 	out, _ := cmd.CombinedOutput() // The exit code says it.

@@ -6,7 +6,7 @@
 # PROC is the directory /proc. The first line has the host's uptime and its clock, in seconds. Each
 # process has a line that begins with "process", followed by lines about it. Of its arguments, only
 # those that name a file are printed, because others may be secrets.
-. ./uptime.sh
+. ../../../engine/script/scripts/uptime.sh
 proc=$1
 shift
 names=$(printf '%s\n' "$@")

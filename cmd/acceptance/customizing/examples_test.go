@@ -120,8 +120,8 @@ func TestCustomizationsOfPrograms(t *testing.T) {
 	s := clitest.NewCustomized(t)
 	s.Program(t, "systemctl", `
 [ "$1" = reload ] || exec "${0%/local/bin/*}/bin/systemctl" "$@"
-note "reload $2"
-[ ! -e "$dir/no-$2" ]`)
+note "reload $3"
+[ ! -e "$dir/no-$3" ] || [ "$(cat "$dir/m1/etc/haproxy/haproxy.cfg")" = old ]`)
 	page := nodetest.Text(t, "../../../docs/reference/overlays.md")
 	examples := regexp.MustCompile("(?s)```yaml\nversion: 1\nname: \\w+\ninsert:\n(.*?)```").FindAllStringSubmatch(page, -1)
 	require.Len(t, examples, 2)
@@ -135,13 +135,13 @@ note "reload $2"
 	code, out, _ := runWithExamples(t, s, "plan")
 	require.Zero(t, code)
 	require.Contains(t, out, "write    /etc/haproxy/haproxy.cfg: different\n")
-	require.Contains(t, out, "perhaps  run (step reload (haproxy)): its condition depends on step renew\n")
+	require.Contains(t, out, "perhaps  restart (step reload (haproxy)): its condition depends on step renew\n")
 
 	s.Breaks(t, "keepalived", true)
 	code, out, calls := runWithExamples(t, s, "run", "--yes")
 	require.Equal(t, 1, code)
-	require.Contains(t, out, "m1: reload (keepalived): systemctl reload keepalived: exit status 1")
-	require.Equal(t, []string{"reload haproxy", "reload keepalived"}, calls)
+	require.Contains(t, out, "m1: reload (keepalived): systemctl reload -- keepalived: exit status 1")
+	require.Equal(t, []string{"reload haproxy", "reload keepalived", "reload haproxy", "reload keepalived"}, calls)
 	require.Equal(t, "old", nodetest.Text(t, config))
 
 	s.Breaks(t, "keepalived", false)

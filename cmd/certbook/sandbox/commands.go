@@ -77,6 +77,7 @@ var commands = map[string][]command{
 		{"(start|stop|restart|try-restart|reload|reload-or-restart|try-reload-or-restart)" + unitNames, []option{quietFlag, noPagerFlag}, controlUnits},
 		{"is-active" + unitNames, []option{quietFlag, noPagerFlag}, isActive},
 		{`show [\w@:.-]+`, []option{noPagerFlag, {"property", "p", anyValue}, {"value", "", noValue}}, showUnit},
+		{"reset-failed" + unitNames, nil, func(call) error { return nil }}, // No unit of the sandbox ever fails.
 		{"daemon-reload", nil, func(call) error { return nil }},
 		{"list-unit-files", []option{noPagerFlag, {"type", "t", "service"}, {"no-legend", "", noValue}, {"plain", "", noValue}}, listUnits},
 	},

@@ -73,6 +73,7 @@ var answers = []answer{
 	{"systemctl start haproxy && systemctl show -p ActiveState haproxy", `ActiveState=active\n`, 0},
 	{"systemctl reload haproxy && systemctl show -p ActiveState haproxy --value", `active\n`, 0},
 	{"systemctl daemon-reload && systemctl restart kubelet && systemctl is-active proxy-exporter kubelet", `inactive\nactive\n`, 0},
+	{"systemctl reset-failed haproxy", ``, 0},
 	{"systemctl reload kubelet", ``, 1},
 	{"systemctl restart containerd && systemctl is-active containerd", `active\n`, 0},
 	{"systemctl show -p LoadState,CanReload containerd", `LoadState=loaded\nCanReload=no\n`, 0},

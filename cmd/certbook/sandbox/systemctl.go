@@ -151,7 +151,10 @@ func markStarted(root, unit string) error {
 }
 
 // knownProperties are those that 'systemctl show' can print, in its order.
-var knownProperties = []string{"NRestarts", "ExecMainStartTimestampMonotonic", "LoadState", "ActiveState", "SubState", "UnitFileState", "CanReload", "InvocationID"}
+var knownProperties = []string{
+	"Type", "RemainAfterExit", "NRestarts", "ExecMainStartTimestampMonotonic", "LoadState", "ActiveState", "SubState",
+	"UnitFileState", "ActiveEnterTimestampMonotonic", "CanReload", "NeedDaemonReload", "InvocationID",
+}
 
 // showUnit is 'systemctl show --property'. The real one prints hundreds of properties without that flag.
 func showUnit(c call) error {
@@ -181,11 +184,12 @@ func showUnit(c call) error {
 // unit that systemd cannot find.
 func propertiesOf(root, unit string) (map[string]string, error) {
 	p := map[string]string{"NRestarts": "0", "ExecMainStartTimestampMonotonic": "0", "LoadState": "not-found", "ActiveState": "inactive", "SubState": "dead", "CanReload": "no"}
+	p["RemainAfterExit"], p["NeedDaemonReload"], p["ActiveEnterTimestampMonotonic"] = "no", "no", "0"
 	state, err := readUnit(root, unit)
 	if err != nil {
 		return p, err
 	}
-	p["LoadState"], p["UnitFileState"] = "loaded", "enabled"
+	p["LoadState"], p["UnitFileState"], p["Type"] = "loaded", "enabled", "simple"
 	if canReload(unit) {
 		p["CanReload"] = "yes"
 	}
@@ -197,5 +201,6 @@ func propertiesOf(root, unit string) (map[string]string, error) {
 	since += 0.01 // /proc/uptime has cut off the rest. A unit must not seem older than a file that it has read.
 	p["ActiveState"], p["SubState"], p["InvocationID"] = "active", "running", invocation
 	p["ExecMainStartTimestampMonotonic"] = fmt.Sprintf("%.0f", since*1e6)
+	p["ActiveEnterTimestampMonotonic"] = p["ExecMainStartTimestampMonotonic"]
 	return p, err
 }

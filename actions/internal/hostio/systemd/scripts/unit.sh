@@ -3,8 +3,10 @@
 # when a service was started only in whole seconds, but also in microseconds since boot.
 #
 #	unit.sh UNIT
-. ./uptime.sh
-properties=$(systemctl show -p LoadState,ActiveState,SubState,UnitFileState,CanReload,InvocationID,ExecMainStartTimestampMonotonic -- "$1")
+. ../../../../../engine/script/scripts/uptime.sh
+state=LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload
+start=InvocationID,ExecMainStartTimestampMonotonic,ActiveEnterTimestampMonotonic
+properties=$(systemctl show -p "$state,$start,Type,RemainAfterExit,CanReload" -- "$1")
 status=$?
 
 # Red Hat's systemd 219 exits with 1 if it lacks one of the properties, but it prints the others.

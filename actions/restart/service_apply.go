@@ -1,0 +1,112 @@
+package restart
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/hostio/systemd"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema/display"
+	"certbook/schema/lazy"
+)
+
+// operation is a command of systemctl for one unit.
+type operation string
+
+const (
+	restartUnit operation = "restart"
+	reloadUnit  operation = "reload"
+	stopUnit    operation = "stop"
+	resetUnit   operation = "reset-failed"
+)
+
+// operationFor returns how a unit is made to read its files. Only one that runs can be reloaded.
+func (a *RestartService) operationFor(u systemd.Unit) operation {
+	hasLostItsReload := a.follows && u.CannotReload // A rollback may have removed the file with ExecReload.
+	if a.Reload && u.IsRunning() && !hasLostItsReload {
+		return reloadUnit
+	}
+	return restartUnit
+}
+
+// Apply implements engine.Applier.
+func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
+	u, err := a.unit(ctx, h)
+	if err != nil {
+		return err
+	}
+	if a.belongsStopped(u) {
+		return a.stop(ctx, h, u)
+	}
+	a.health = a.HealthURL
+	var kubelet *startup.Watch
+	if a.isKubelet() {
+		layout, err := node.Survey(ctx, h)
+		if err != nil && a.health == "" {
+			return err
+		}
+		a.health, kubelet = cmp.Or(a.health, layout.Kubelet.HealthURL), startup.ForKubelet(h, layout)
+	}
+	if err := a.reloadDaemon(ctx, h); err != nil {
+		return err
+	}
+	if a.DaemonReload && u.NeedsDaemonReload {
+		if u, err = a.unit(ctx, h); err != nil {
+			return err
+		}
+	}
+	a.before = u
+	op := a.operationFor(u)
+	err = a.withStamp(ctx, h, op, func() error { return a.load(ctx, h, op, kubelet) })
+	if a.exitsAsBefore = a.follows && a.failed && a.beforeRun == stateExiting; a.exitsAsBefore {
+		engine.Warn(ctx, display.Message("%s was already failing before the run: %v", a.Name, err))
+		return nil
+	}
+	return err
+}
+
+// load restarts or reloads the service, and waits until it is up.
+func (a *RestartService) load(ctx context.Context, h engine.Host, op operation, kubelet *startup.Watch) error {
+	mayBeAtStartLimit := a.failed || a.before.Active == "failed" || a.before.AwaitsRestart()
+	if mayBeAtStartLimit && op == restartUnit {
+		a.resetFailures(ctx, h)
+	}
+	began := time.Now()
+	err := a.systemctl(ctx, h, op)
+	if a.failed = err != nil; !a.failed {
+		a.done = op
+		err = a.awaitUp(ctx, h, kubelet)
+	}
+	if err == nil || startup.IsBlocked(err) || ctx.Err() != nil {
+		return err
+	}
+	return startup.WithUnitLog(ctx, h, err, a.Name, began)
+}
+
+func (a *RestartService) systemctl(ctx context.Context, h engine.Host, op operation) error {
+	_, err := h.Exec(ctx, engine.Command{Argv: []string{"systemctl", string(op), "--", a.Name}})
+	if exit, ok := errors.AsType[*engine.ExitError](err); ok {
+		exit.Stderr = pointerToLog().ReplaceAllString(exit.Stderr, "")
+	}
+	return err
+}
+
+// pointerToLog matches the sentence in which systemctl refers to the log. The step quotes that log instead.
+var pointerToLog = lazy.Regexp(`\.[\s;|]+See ["']systemctl .* for details\.`)
+
+// resetFailures makes systemd forget the failed starts, after a few of which it refuses another one.
+func (a *RestartService) resetFailures(ctx context.Context, h engine.Host) {
+	_ = a.systemctl(ctx, h, resetUnit) // It fails for a unit that systemd has already forgotten.
+}
+
+func (a *RestartService) reloadDaemon(ctx context.Context, h engine.Host) error {
+	if !a.DaemonReload {
+		return nil
+	}
+	_, err := h.Exec(ctx, engine.Command{Argv: []string{"systemctl", "daemon-reload"}})
+	return err
+}

@@ -1,0 +1,51 @@
+package engine
+
+import (
+	"context"
+	"slices"
+)
+
+// stateKeeper is a [Follower] whose rollback depends on the state that its object had before the run, as a service
+// that was stopped must be stopped again. Its own Check comes too late for that, because any earlier step may change it.
+type stateKeeper interface {
+	// ReadState returns that state, or nil. An argument that depends on another step is still empty.
+	ReadState(ctx context.Context, p Probe) map[string]string
+
+	// RecallState gives it to the action that runs, which logs it in [Change.Before]. A later rollback passes those.
+	RecallState(details map[string]string)
+}
+
+// recallFirstState gives an action the state from before the run. The first step on a host reads it for all steps. A
+// resumed run reads none, because its earlier attempts may have changed it.
+func (s *stepRun) recallFirstState(ctx context.Context, action Action) {
+	isResumed := s.plan.Run.Operation != ""
+	if s.h.firstStates == nil && s.step.On == "" && !isResumed {
+		s.readFirstStates(ctx)
+	}
+	if keeper, ok := action.(stateKeeper); ok && s.h.firstStates[s.step.ID] != nil {
+		keeper.RecallState(s.h.firstStates[s.step.ID])
+	}
+}
+
+func (s *stepRun) readFirstStates(ctx context.Context) {
+	s.h.firstStates = map[string]map[string]string{}
+	hasHost := func(batch []string) bool { return slices.Contains(batch, s.h.name) }
+	for i := range s.plan.Plays {
+		play := &s.plan.Plays[i]
+		if !slices.ContainsFunc(play.Batches, hasHost) {
+			continue
+		}
+		for _, step := range stepsOn(s.h.name, play.Steps, play.Finally) {
+			if bound := step.bound(s.h.name); bound != nil && bound.stateKeeper != nil {
+				s.h.firstStates[step.ID] = bound.stateKeeper.ReadState(ctx, readOnly{s.recorder()})
+			}
+		}
+	}
+}
+
+// recallLoggedState gives an action the state that the first of some attempts has logged.
+func recallLoggedState(action Action, attempts []Attempt) {
+	if keeper, ok := action.(stateKeeper); ok && len(attempts) > 0 && len(attempts[0].Changes) > 0 {
+		keeper.RecallState(attempts[0].Changes[0].Before)
+	}
+}
