@@ -47,9 +47,33 @@ func (b *builder) warnOfDoubts() {
 	for _, play := range b.playbook.Plays {
 		checker.Play(play)
 	}
+	b.checkStepsAfterWrites(checker)
 	checker.Groups()
 	for name := range b.allReadVars() {
 		checker.Variable(name)
+	}
+}
+
+// checkStepsAfterWrites checks the steps that may follow a change of files on one of their hosts. It leaves out those
+// in finally, which run after a rollback.
+func (b *builder) checkStepsAfterWrites(checker doubts.Checker) {
+	hasNewFiles := map[string]bool{}
+	for _, play := range b.plan.Plays {
+		hosts := play.Hosts()
+		isAfterWrite := slices.ContainsFunc(hosts, func(host string) bool { return hasNewFiles[host] })
+		writes := false
+		for _, step := range play.Steps {
+			if step.Off != "" {
+				continue
+			}
+			if isAfterWrite || writes {
+				checker.AfterWrite(step.written)
+			}
+			writes = writes || step.savesFiles()
+		}
+		for _, host := range hosts {
+			hasNewFiles[host] = hasNewFiles[host] || writes
+		}
 	}
 }
 

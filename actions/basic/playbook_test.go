@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/files"
+	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
 	"certbook/schema"
@@ -31,6 +33,7 @@ func compileSteps(t *testing.T, hosts string, steps ...string) *engine.Plan {
 		"version: 1\nhosts: {m1, m2, m3, prod-lb1, nodea}\ngroups: {masters: {hosts: [m1, m2, m3]}, proxies-eu: {hosts: prod-lb1}}")})
 	require.NoError(t, err)
 	registry := engine.Registry{"run-command": RunCommandSpec(), "http-request": HTTPRequestSpec(), "assert": AssertSpec()}
+	registry["write-file"] = replaced.Saving(files.WriteFileSpec())
 	plan, err := engine.Compiler{Registry: registry, Playbook: book, Inventory: inventory}.Compile()
 	require.NoError(t, err, text)
 	return plan
@@ -106,6 +109,33 @@ func TestBodyKeepsTypes(t *testing.T) {
 	body := `[True, "${vars.flag}", 0.50, 1e3, "1.0", 0644, "${vars.count}", "${vars.release}", '${fromJSON("9007199254740993")}', '${groupBy([1], "k")}']`
 	require.NoError(t, runSteps(t, "action: http-request\nwith: {url: '"+s.URL+"', body: "+body+"}").Err)
 	require.Equal(t, []string{`POST /  [true,false,0.50,1e3,"1.0","0644",3,"1.30",9007199254740993,{"k":[1]}]`}, s.got)
+}
+
+func TestWarningOfReloadByCommand(t *testing.T) {
+	const write = "action: write-file\nwith: {dest: /etc/a, text: a}"
+	for argv, ending := range map[string]string{
+		"systemctl, reload, haproxy":                                 "reload: true",
+		"sudo, /bin/systemctl, --no-block, try-reload-or-restart, a": "reload: true",
+		"sh, -c, 'haproxy -c && systemctl reload haproxy'":           "reload: true",
+		"bash, -ec, 'systemctl restart ${vars.first}'":               "restart-service",
+		"service, nginx, restart":                                    "restart-service",
+		"systemctl, daemon-reload":                                   "",
+		"systemctl, start, reload":                                   "",
+		"systemctl, --user, restart, a":                              "",
+		"ssh, lb1, systemctl, reload, haproxy":                       "",
+		"ssh, lb1, sudo, systemctl, reload, haproxy":                 "",
+		"echo, systemctl, reload, haproxy":                           "",
+	} {
+		step := "action: run-command\nwith: {argv: [" + argv + "], harmless: true}"
+		assert.Empty(t, compileSteps(t, "m1", step, write).Warnings, argv)
+		assert.Empty(t, compileSteps(t, "m1", write, step+"\non: prod-lb1").Warnings, argv)
+		warnings := compileSteps(t, "m1", write, step).Warnings
+		if ending == "" {
+			assert.Empty(t, warnings, argv)
+		} else if assert.Len(t, warnings, 1, argv) {
+			assert.Regexp(t, ending+"$", warnings[0])
+		}
+	}
 }
 
 // TestWarnings lists steps with the one warning that they get, or with "" if they may well be meant.
