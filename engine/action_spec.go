@@ -1,11 +1,11 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"reflect"
 
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // Spec describes an action to the compiler, the documentation and the JSON Schemas.
@@ -135,13 +135,15 @@ func (s Spec) effect(a Action) Effect {
 	return s.Effect
 }
 
-// insteadOfRestart has the verbs for what an action may do in place of a restart, by the new state in [Change.To].
-var insteadOfRestart = map[string]string{"reloaded": "reload", "stopped": "stop"}
-
-// verbFor returns what the action does to make some changes.
+// verbFor returns what the action does to make some changes. One that restarts a process may reload or stop it instead.
 func (s Spec) verbFor(changes ...Change) string {
 	if s.OnlyRestarts && len(changes) == 1 {
-		return cmp.Or(insteadOfRestart[changes[0].To], s.Verb)
+		switch changes[0].To {
+		case "reloaded":
+			return display.Message("reload")
+		case "stopped":
+			return display.Message("stop")
+		}
 	}
 	return s.Verb
 }

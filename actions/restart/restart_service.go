@@ -175,7 +175,7 @@ func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Resu
 		masked := display.Errorf("%s is masked, so systemd does not start it; run 'systemctl unmask %s' first", a.Name, a.Name)
 		return engine.Result{}, refusal.Of(masked, unitDirs...)
 	}
-	if getsNewDefinition := a.DaemonReload && u.NeedsDaemonReload; a.Reload && u.CannotReload && !getsNewDefinition {
+	if a.Reload && u.CannotReload && !a.getsExecReload(ctx, p) {
 		noReload := display.Errorf("systemd cannot reload %s, because it has no ExecReload; "+
 			"remove 'reload: true' to restart it", a.Name)
 		return engine.Result{}, refusal.Of(noReload, unitDirs...)

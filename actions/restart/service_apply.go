@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"certbook/actions/internal/hostio/startup"
@@ -33,6 +34,17 @@ func (a *RestartService) operationFor(u systemd.Unit) operation {
 	return restartUnit
 }
 
+// execReload matches the setting with which a unit can be reloaded.
+var execReload = lazy.Regexp(`(?m)^\s*ExecReload *= *\S`)
+
+// getsExecReload reports whether the step's daemon-reload will find that setting in a file of the administrator. The
+// property NeedDaemonReload does not tell, because it misses a new directory of drop-ins.
+func (a *RestartService) getsExecReload(ctx context.Context, p engine.Probe) bool {
+	unitFile := "/etc/systemd/*/" + a.shortName() + ".service"
+	files, _ := p.ReadFiles(ctx, unitFile, unitFile+".d/*.conf") // Without them, the answer of systemd counts.
+	return a.DaemonReload && slices.ContainsFunc(files, func(f engine.File) bool { return execReload().Match(f.Data) })
+}
+
 // Apply implements engine.Applier.
 func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
 	u, err := a.unit(ctx, h)
@@ -54,7 +66,7 @@ func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
 	if err := a.reloadDaemon(ctx, h); err != nil {
 		return err
 	}
-	if a.DaemonReload && u.NeedsDaemonReload {
+	if mayHaveNewDefinition := a.DaemonReload && !a.isKubelet(); mayHaveNewDefinition {
 		if u, err = a.unit(ctx, h); err != nil {
 			return err
 		}

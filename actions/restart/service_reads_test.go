@@ -18,7 +18,7 @@ func TestMovedFile(t *testing.T) {
 	for command, restarts := range map[string]struct{ haproxy, kubelet bool }{
 		"mv v2/a.pem v1/a.pem":                  {true, true},
 		"ln -f v2/a.pem v1/a.pem":               {true, true},
-		`ln -sfn "$PWD/v2/a.pem" etc/a.pem`:     {true, true},
+		"ln -sfn /v2/a.pem etc/a.pem":           {true, true},
 		"ln -sfn v2 current":                    {true, true},
 		"mv -T next current":                    {true, true},
 		"mv v1 old; mv v2 v1":                   {true, true},

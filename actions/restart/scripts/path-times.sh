@@ -20,7 +20,7 @@ walk() (
 		if [ -L "$entry" ] && [ "$links" -lt 40 ]; then
 			target=$(readlink -- "$entry")
 			case $target in
-			/*) walk "$target" $((links + 1)) || exit ;;
+			/*) walk "$root${target#"$root"}" $((links + 1)) || exit ;;
 			*) walk "$parent/$target" $((links + 1)) || exit ;;
 			esac
 		fi

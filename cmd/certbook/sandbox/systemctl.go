@@ -153,7 +153,7 @@ func markStarted(root, unit string) error {
 // knownProperties are those that 'systemctl show' can print, in its order.
 var knownProperties = []string{
 	"Type", "RemainAfterExit", "NRestarts", "ExecMainStartTimestampMonotonic", "LoadState", "ActiveState", "SubState",
-	"UnitFileState", "ActiveEnterTimestampMonotonic", "CanReload", "NeedDaemonReload", "InvocationID",
+	"UnitFileState", "ActiveEnterTimestampMonotonic", "CanReload", "InvocationID",
 }
 
 // showUnit is 'systemctl show --property'. The real one prints hundreds of properties without that flag.
@@ -184,7 +184,7 @@ func showUnit(c call) error {
 // unit that systemd cannot find.
 func propertiesOf(root, unit string) (map[string]string, error) {
 	p := map[string]string{"NRestarts": "0", "ExecMainStartTimestampMonotonic": "0", "LoadState": "not-found", "ActiveState": "inactive", "SubState": "dead", "CanReload": "no"}
-	p["RemainAfterExit"], p["NeedDaemonReload"], p["ActiveEnterTimestampMonotonic"] = "no", "no", "0"
+	p["RemainAfterExit"], p["ActiveEnterTimestampMonotonic"] = "no", "0"
 	state, err := readUnit(root, unit)
 	if err != nil {
 		return p, err

@@ -15,6 +15,7 @@ done
 mkdir -p /run/systemd/system /run/systemd/journal /run/user/0 /srv/units
 echo 0123456789abcdef0123456789abcdef >/run/machine-id
 mount --bind /run/machine-id /etc/machine-id
+ln -s /srv/units /etc/systemd/system
 ip link set lo up
 printf '[Journal]\nReadKMsg=no\nAudit=\nForwardToWall=no\n' >/etc/systemd/journald.conf
 printf '[Manager]\nDefaultStandardOutput=journal\n' >/etc/systemd/user.conf

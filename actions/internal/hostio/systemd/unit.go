@@ -31,10 +31,9 @@ type Unit struct {
 	Started time.Time // It is accurate to about 10 ms, and zero if it is not known.
 	Now     time.Time // This is the host's time at which the state was read.
 
-	Oneshot           bool
-	RemainsAfterExit  bool
-	CannotReload      bool // systemd would refuse to reload it, usually because it has no ExecReload.
-	NeedsDaemonReload bool // Its files have changed since systemd has read them.
+	Oneshot          bool
+	RemainsAfterExit bool
+	CannotReload     bool // systemd would refuse to reload it, usually because it has no ExecReload.
 }
 
 // IsRunning reports whether the unit has started, and has not exited.
@@ -77,16 +76,15 @@ func newUnit(properties map[string]string) Unit {
 	// Timers, sockets and some forking services have no main process.
 	start := cmp.Or(properties["ExecMainStartTimestampMonotonic"], activated)
 	u := Unit{
-		Load:              properties["LoadState"],
-		Active:            properties["ActiveState"],
-		Sub:               properties["SubState"],
-		FileState:         properties["UnitFileState"],
-		Invocation:        cmp.Or(properties["InvocationID"], start),
-		Activation:        cmp.Or(activated, start),
-		Oneshot:           properties["Type"] == "oneshot",
-		RemainsAfterExit:  properties["RemainAfterExit"] == "yes",
-		CannotReload:      properties["CanReload"] == "no",
-		NeedsDaemonReload: properties["NeedDaemonReload"] == "yes",
+		Load:             properties["LoadState"],
+		Active:           properties["ActiveState"],
+		Sub:              properties["SubState"],
+		FileState:        properties["UnitFileState"],
+		Invocation:       cmp.Or(properties["InvocationID"], start),
+		Activation:       cmp.Or(activated, start),
+		Oneshot:          properties["Type"] == "oneshot",
+		RemainsAfterExit: properties["RemainAfterExit"] == "yes",
+		CannotReload:     properties["CanReload"] == "no",
 	}
 	began, uptime, now := number(start)/1e6, number(properties["Uptime"]), number(properties["Now"])
 	u.Now = time.UnixMicro(int64(now * 1e6)).UTC()

@@ -4,7 +4,7 @@
 #
 #	unit.sh UNIT
 . ../../../../../engine/script/scripts/uptime.sh
-state=LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload
+state=LoadState,ActiveState,SubState,UnitFileState
 start=InvocationID,ExecMainStartTimestampMonotonic,ActiveEnterTimestampMonotonic
 properties=$(systemctl show -p "$state,$start,Type,RemainAfterExit,CanReload" -- "$1")
 status=$?
