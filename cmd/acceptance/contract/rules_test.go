@@ -46,7 +46,11 @@ func (s site) keepsContract(action string, c *testCase) {
 		s.planNames(plan, changed, restarted)
 	}
 	for _, name := range restarted {
-		require.Regexp(s, `(?s)\n +restarted .*`+name, run.stdout, "the summary names every restart")
+		verb := "restarted"
+		if strings.HasSuffix(s.processes()[name], "reload "+name+"\n") {
+			verb = "reloaded"
+		}
+		require.Regexp(s, `(?s)\n +`+verb+` .*`+name, run.stdout, "the summary names every restart")
 	}
 	hasActed := len(changed)+len(restarted) > 0
 	if hasActed {

@@ -47,3 +47,6 @@ fake_kubectl() {
 		esac
 	END
 }
+
+# started UNIT tells the sandbox that a unit was started just now, and so has read all files.
+started() { mkdir -p run/demo && awk '{ printf "1 %s", $1 }' /proc/uptime >"run/demo/$1.service"; }

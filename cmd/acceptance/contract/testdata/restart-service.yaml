@@ -6,30 +6,36 @@
   then:
     with: {name: haproxy, reads: [/srv/proxy.cfg], health_url: "http://HTTP_SERVER/503"}
     warns: needs no restart, but is not healthy
-    then: {with: {name: haproxy.service, reads: [/srv/proxy.cfg], force: true}, restarts: [haproxy], repeats: true}
+    then: {with: {name: haproxy.service, reads: [/srv/proxy.cfg], force: true, wait: 100ms}, restarts: [haproxy], repeats: true}
+- name: a reload
+  earlier: {id: write, action: write-file, with: {dest: /srv/proxy.cfg, text: new}}
+  with: {name: haproxy, reads: [/srv/proxy.cfg], reload: true, wait: 100ms}
+  restarts: [haproxy]
+  judge: test "$(sort -u run/demo/systemctl.log)" = "reload haproxy"
+- {name: a unit without a reload, with: {name: containerd, reload: true}, refused: it has no ExecReload}
 - name: after a new key
-  given: touch -d 2001-01-01 etc/kubernetes/pki/apiserver.key
+  given: started haproxy
   earlier: {id: renew, action: renew-certs, with: {names: [apiserver], signer: certbook}}
-  with: {name: haproxy, reads: [/etc/kubernetes/pki/apiserver.key]}
+  with: {name: haproxy, reads: [/etc/kubernetes/pki/apiserver.key], wait: 100ms}
   restarts: [haproxy]
 - name: after a file in a subdirectory
-  given: mkdir srv/conf.d; touch -d 2001-01-01 srv/conf.d
+  given: mkdir srv/conf.d; started haproxy
   earlier: {id: write, action: write-file, with: {dest: /srv/conf.d/a, text: new}}
-  with: {name: haproxy, reads: ["/srv/*"]}
+  with: {name: haproxy, reads: ["/srv/*"], wait: 100ms}
   restarts: [haproxy]
   warns: add /srv/conf.d/*
 - name: a unit from an earlier step
-  given: touch -d 2001-01-01 etc/hostname
+  given: started mine
   earlier: {id: write, action: write-file, with: {dest: /etc/systemd/system/mine.service, text: "[Service]"}}
-  with: {name: mine, reads: [/etc/hostname]}
+  with: {name: mine, reads: [/etc/hostname], wait: 100ms}
   restarts: []
 - name: with and without daemon-reload
   given: sed -i "1a echo \"\$1\" >>$PWD/../calls" usr/bin/systemctl
-  with: {name: proxy-exporter, daemon_reload: false}
+  with: {name: proxy-exporter, daemon_reload: false, wait: 100ms}
   restarts: [proxy-exporter]
   repeats: true
   judge: "! grep daemon-reload ../calls"
-  then: {with: {name: haproxy}, restarts: [haproxy], repeats: true, judge: grep daemon-reload ../calls}
+  then: {with: {name: haproxy, wait: 100ms}, restarts: [haproxy], repeats: true, judge: grep daemon-reload ../calls}
 - name: never healthy
   full: true
   with: {name: haproxy, health_url: "http://HTTP_SERVER/503", wait: 1s}
@@ -47,7 +53,7 @@
   warns: '/srv/ca.cert matches nothing on this host: there is no "ca.cert" in /srv; did you mean "ca.crt"?'
 - {name: a misspelled directory, with: {name: haproxy, reads: ["/etc/kubernets/*"]}, warns: 'did you mean "kubernetes"?'}
 - {name: below a file, with: {name: haproxy, reads: [/etc/hostname/x]}, warns: /etc/hostname is not a directory}
-- {name: a directory, given: touch -d 2001-01-01 srv, with: {name: haproxy, reads: [/srv]}, warns: add /srv/*}
+- {name: a directory, given: started haproxy, with: {name: haproxy, reads: [/srv], wait: 100ms}, warns: add /srv/*}
 - {name: a file that few kubelets have, with: {name: kubelet, reads: [/var/lib/kubelet/pki/kubelet-server-current.pem]}, restarts: []}
 - name: masked
   given: printf '#!/bin/sh\necho LoadState=masked; echo ActiveState=inactive\n' >usr/bin/systemctl
