@@ -66,7 +66,10 @@ func (a *RestartService) MayNotStart(ctx context.Context, p engine.Probe) bool {
 }
 
 // CheckStart returns an error if the service is running, and would not start again.
-func (a *RestartService) CheckStart(ctx context.Context, p engine.Probe, _ []engine.Change) (startinputs.Preparation, error) {
+func (a *RestartService) CheckStart(ctx context.Context, p engine.Probe, changes []engine.Change) (startinputs.Preparation, error) {
+	if changes[0].To != "restarted" { // A reload or a stop needs no start.
+		return nil, nil
+	}
 	restart := startinputs.Restart{Units: []string{a.Name}, NoDaemonReload: !a.DaemonReload, Force: a.Force, Expected: a.Reads}
 	return restart.Check(ctx, p)
 }

@@ -157,6 +157,7 @@ docs/development/failures.md:
   # Restarts
   - case: A component would not start again.
     tests: [lab/e2e TestStartInputs, cmd/acceptance/renewal TestNoHostChangesIfOneWouldNotRestart]
+    sources: [s99]
   - case: Static pods do not restart by themselves.
     tests: [actions/restart TestRestartContainer, actions/restart TestArm]
     sources: [s18]

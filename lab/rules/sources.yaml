@@ -347,6 +347,11 @@ s80:
   fact: a client that notices a new certificate closes all its connections, including the one for which it looked at the certificate
   places:
     - client-go 0.34.4 `transport/cert_rotation.go:93`
+s99:
+  fact: "the kubelet answers `--version` before it reads its configuration, and validates that configuration before it touches the host"
+  places:
+    - kubernetes 1.15.12 `cmd/kubelet/app/server.go:177`, 1.37.2 `:204`
+    - kubernetes 1.15.12 `cmd/kubelet/app/server.go:214`, 1.37.2 `:265`
 s81:
   fact: "`systemd-analyze` has no `timespan` on RHEL 8, and no `calendar` on RHEL 7, which also ignores `WorkingDirectory=-PATH`"
   places:

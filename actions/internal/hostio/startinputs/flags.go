@@ -15,14 +15,14 @@ var (
 	pemFlag    = lazy.Regexp(`(ca|cert|key)-?file$|-(certificate|certificate-authority|key)$`)
 	configFlag = lazy.Regexp(`(^|-)config(-file)?$`)
 
-	// outputFlag matches the exceptions: files that a process writes, or only reads in some cases.
-	outputFlag = lazy.Regexp(`^(log-file|lock-file|bootstrap-kubeconfig|machine-id-file|boot-id-file|cloud-config)$`)
+	// noInputFlag matches the exceptions: files that a process writes, or only reads in some cases.
+	noInputFlag = lazy.Regexp(`^((log|lock|machine-id|boot-id)-file|bootstrap-kubeconfig|(cloud|azure-.*)-config)$`)
 )
 
 // formatOfFlag returns the format of the file in a flag of Kubernetes or etcd, and whether it is an input.
 func formatOfFlag(flag string) (f format, isInput bool) {
 	switch {
-	case outputFlag().MatchString(flag):
+	case noInputFlag().MatchString(flag):
 		return "", false
 	case strings.HasSuffix(flag, "encryption-provider-config"):
 		return encryptionConfig, true

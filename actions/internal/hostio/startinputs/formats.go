@@ -101,10 +101,12 @@ func faultOfDocument(data []byte, f format) string {
 		return display.Message("has no settings")
 	}
 	needed := map[format][]string{
-		kubeconfigFile:   {"clusters"},
 		typedConfig:      {"apiVersion", "kind"},
 		auditPolicy:      {"apiVersion", "kind", "rules"},
 		encryptionConfig: {"apiVersion", "kind", "resources"},
+	}
+	if f == kubeconfigFile && document.Get(root, "users") == nil { // That of the admission webhooks has only users.
+		needed[f] = []string{"clusters"}
 	}
 	for _, key := range needed[f] {
 		if document.Text(root, key) == "" && len(document.Items(root, key)) == 0 {

@@ -132,7 +132,7 @@ var (
 	namedFlag      = lazy.Regexp(`--[a-z][\w-]*`)
 
 	// invalidPort matches the complaint that try-kubelet.sh provokes.
-	invalidPort = lazy.Regexp(`(, )?invalid configuration: [pP]ort \(--port\) -1 must be between 1 and 65535, inclusive(, )?`)
+	invalidPort = lazy.Regexp(`(, )?invalid configuration: [pP]ort \(--port\) -1[\w ]*(, inclusive)?(, )?`)
 )
 
 // tryKubelet has the installed kubelet judge its flags and its configuration.
