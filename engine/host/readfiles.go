@@ -53,7 +53,8 @@ func (h *Host) ReadFiles(ctx context.Context, patterns ...string) ([]engine.File
 	if len(patterns) == 0 {
 		return nil, nil
 	}
-	out, err := h.queryScript(ctx, readScript, maxTotal+maxTotal/8, args...)
+	const maxOutput = 2*maxTotal + maxTotal/8 // An escaped byte takes two.
+	out, err := h.queryScript(ctx, readScript, maxOutput, args...)
 	if err != nil {
 		return nil, fmt.Errorf("read files: %w", err)
 	}
@@ -77,11 +78,16 @@ func (h *Host) ReadFiles(ctx context.Context, patterns ...string) ([]engine.File
 	return files, nil
 }
 
+// nulEscapes restores the content of a file on a host whose awk cannot read a NUL.
+var nulEscapes = strings.NewReplacer("\x01\x02", "\x01", "\x01\x03", "\x00")
+
 // parseFiles parses the output of readAWK. Each line is a frame, and its first character says of which kind:
 // F begins a file, + is a line of its content, X is an error, and Z is the end. addFrame has the other kinds.
+// If the first frame is N, the content has nulEscapes.
 func parseFiles(out []byte) ([]engine.File, error) {
 	var files []engine.File
 	var data []byte
+	out, hasEscapes := bytes.CutPrefix(out, []byte("N\n"))
 	for len(out) > 0 {
 		line, rest, ok := cutLine(out)
 		if !ok {
@@ -89,6 +95,9 @@ func parseFiles(out []byte) ([]engine.File, error) {
 		}
 		out = rest
 		if line[0] == '+' {
+			if hasEscapes {
+				line = []byte(nulEscapes.Replace(string(line)))
+			}
 			if data == nil && len(files) > 0 {
 				expectedSize := files[len(files)-1].Size + 1
 				data = make([]byte, 0, max(0, min(expectedSize, 64<<10)))

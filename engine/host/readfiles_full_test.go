@@ -3,12 +3,16 @@
 package host
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"certbook/engine"
 )
 
 // The result must not depend on the machine's awk.
@@ -23,11 +27,10 @@ func TestReadFilesWithEachAWK(t *testing.T) {
 		for name, c := range redactions() {
 			require.NoError(t, os.WriteFile(filepath.Join(root, name+".conf"), []byte(c[0]), 0o600))
 		}
-		require.NoError(t, os.WriteFile(root+"/nul.der", []byte("\x30\x00\x01\n\x00"), 0o600))
-		files, err := h.ReadFiles(t.Context(), "/*.conf", "/nul.der")
+		files, err := h.ReadFiles(t.Context(), "/*.conf")
 		require.NoError(t, err)
-		require.Len(t, files, len(redactions())+1)
-		for _, f := range files[:len(files)-1] {
+		require.Len(t, files, len(redactions()))
+		for _, f := range files {
 			want := redactions()[strings.TrimSuffix(f.Path[1:], ".conf")]
 			got := string(f.Data)
 			if want[0] != want[1] {
@@ -35,11 +38,35 @@ func TestReadFilesWithEachAWK(t *testing.T) {
 			}
 			require.Equal(t, want[1], got, "%s: %s", awk, f.Path)
 		}
-		nul := files[len(files)-1]
-		if filepath.Base(awk) == "awk" { // busybox's takes a NUL for the end of a line
-			require.Equal(t, "\x30\n\x01\n\n", string(nul.Data))
-			continue
+		requireReadsZeros(t, h, awk)
+	}
+}
+
+// requireReadsZeros reads files as a crash leaves them, and random ones of the bytes that nulEscapes uses.
+func requireReadsZeros(t *testing.T, h *Host, awk string) {
+	t.Helper()
+	contents := []string{"text\x00", "\x00\ntext\n", strings.Repeat("\x00", engine.MaxFileSize)}
+	random := rand.New(rand.NewPCG(1, 2))
+	for size := range 50 {
+		const alphabet = "\x00\x01\x02\x03\n\xffa"
+		content := make([]byte, size)
+		for i := range content {
+			content[i] = alphabet[random.IntN(len(alphabet))]
 		}
-		require.True(t, string(nul.Data) == "\x30\x00\x01\n\x00" || strings.Contains(nul.Err, "is not text"), "%s: %q %q", awk, nul.Data, nul.Err)
+		contents = append(contents, string(content))
+	}
+	for i, content := range contents {
+		name := fmt.Sprintf(`/%02d it's "$(false)" \&.crt`, i)
+		require.NoError(t, os.WriteFile(h.Path(name), []byte(content), 0o600))
+	}
+	require.NoError(t, os.WriteFile(h.Path("/secret.crt"), []byte("\x00\ntoken: a\x00b\n\x00\n"), 0o600))
+	contents = append(contents, "\x00\ntoken: REDACTED\n\x00\n")
+
+	files, err := h.ReadFiles(t.Context(), "/*.crt")
+	require.NoError(t, err)
+	require.Len(t, files, len(contents))
+	for i, f := range files {
+		require.Empty(t, f.Err, "%s: %s", awk, f.Path)
+		require.True(t, contents[i] == string(f.Data), "%s reads %.60q as %.60q", awk, contents[i], f.Data)
 	}
 }
