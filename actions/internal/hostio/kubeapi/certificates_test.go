@@ -124,6 +124,26 @@ func TestBlocksInEveryForm(t *testing.T) {
 	}
 }
 
+// TestOldProgramsEditALargeValue uses the mawk of Ubuntu 18.04 and kubectl 1.15. The value is indented like a dashboard.
+func TestOldProgramsEditALargeValue(t *testing.T) {
+	host, at := nodetest.TempHost(t)
+	api, client := apitest.Install(t, at), kubeapi.Admin(host)
+	require.NoError(t, os.CopyFS(at("/usr/local/bin"), os.DirFS("testdata/old")))
+	old, fresh := kubetest.NewCA(t, "old"), kubetest.NewCA(t, "fresh")
+	dashboard := func(ca kubetest.Signer) map[string]string {
+		panels := strings.Repeat("            \"x\": 1,\n", 10000)
+		return map[string]string{"json": "{\n" + panels + `"ca": "` + kubetest.B64(ca.PEM()) + `"}`}
+	}
+	api.Put(apitest.Object{Kind: kubeapi.KindConfigMap, Namespace: "shop", Name: "db", Data: dashboard(old)})
+
+	found, err := client.FindHolders(t.Context(), kubeapi.KindConfigMap, "", keepAll)
+	require.NoError(t, err)
+	require.Len(t, found, 1)
+	edit := kubeapi.BlockEdit{Block: found[0].Blocks[0], Certs: []*x509.Certificate{fresh.Cert}}
+	require.NoError(t, client.ReplaceBlocks(t.Context(), host, found[0], []kubeapi.BlockEdit{edit}, kubetest.Noon))
+	require.Equal(t, dashboard(fresh), api.Get(kubeapi.KindConfigMap, "shop", "db").Data)
+}
+
 // TestFirstCertificates has the end of a certificate at each alignment of base64, and private keys beside, after
 // and inside the certificates.
 func TestFirstCertificates(t *testing.T) {

@@ -111,9 +111,9 @@ function visit_field(name, value) {
 	if (mode == "replace") return visit_text(value, 0)
 	if (!(value in blocks_of)) { # Many namespaces have the same bundle of CAs.
 		visit_text(value, 0)
-		blocks_of[value] = blocks
+		blocks_of[value] = "[" blocks "]"
 	}
-	if (blocks_of[value] != "") fields = with_comma(fields) "{\"name\":\"" name "\",\"blocks\":[" blocks_of[value] "]}"
+	if (blocks_of[value] != "[]") fields = with_comma(fields) "{\"name\":\"" name "\",\"blocks\":" blocks_of[value] "}"
 	return value
 }
 
@@ -155,7 +155,7 @@ function end_object() {
 # visit_text visits the blocks of a text, and those that it has in base64. It returns the edited text.
 function visit_text(text, for_server,   id, parts, count, i, out, gap, label, end, body, fresh, follows, after_block, is_first) {
 	id = ++text_count
-	count = split(text, parts, /-----BEGIN /)
+	count = split(text, parts, "-----BEGIN ")
 	gap = parts[1]
 	for (i = 2; i <= count; i++) {
 		label = substr(parts[i], 1, index(parts[i], "-----") - 1)
@@ -232,16 +232,18 @@ function pem(label, der, line_break,   i, out) {
 }
 
 # visit_encoded visits the texts that a text has in base64. It returns the edited text.
-function visit_encoded(text,   words, count, i, next_start, start, end, copied, out, plain, edited, before) {
+function visit_encoded(text,   words, gaps, count, i, next_start, start, end, copied, out, plain, edited, before) {
 	if (text !~ long_word) return text
-	count = split(text, words, "[^" digits "]")
+	# mawk 1.3.3 crashes if it holds 65536 empty strings, so both patterns match whole runs. Gap i + 1 follows word i.
+	count = split(text, words, "[^" digits "]+")
+	split("x" text, gaps, "[" digits "]+")
 	next_start = copied = end = 1
 	for (i = 1; i <= count; i++) {
 		start = next_start
-		next_start += length(words[i]) + 1
+		next_start += length(words[i]) + length(gaps[i + 1])
 		if (length(words[i]) < 64 || start < end) continue
 		if (start > 1 && substr(text, start - 1, 1) == "\\") start += (words[i] ~ /^u00/) ? 5 : 1
-		end = end_of_lines(text, start, next_start - 1)
+		end = end_of_lines(text, start, next_start - length(gaps[i + 1]))
 		plain = decode(without_space(substr(text, start, end - start)))
 		while (substr(text, end, 1) == "=") end++
 		if (plain == "") continue

@@ -10,10 +10,14 @@ object=$("$@" get --raw "$path") || exit
 object=$(printf %s "$object" | run_awk "$program" replace "$version" "$edits") || exit
 send() {
 	printf %s "$object" | "$@" patch --local --type=merge --patch "$patch" -o json -f - |
-		"$@" replace --raw "$path" --validate=false -f - >/dev/null
+		"$@" replace ${path:+--raw "$path"} --validate=false -f - >/dev/null
 }
+problem=$(send "$@" 2>&1) && exit
+case $problem in *'unknown flag: --raw'*) # kubectl 1.15 has to find the path itself.
+	path=
+	problem=$(send "$@" 2>&1) && exit
+	;;
+esac
 # After its first colon, an error may quote the object.
-problem=$(send "$@" 2>&1) || {
-	printf '%s\n' "$problem" | sed -n '1s/:.*//p' >&2
-	exit 1
-}
+printf '%s\n' "$problem" | sed -n '1s/:.*//p' >&2
+exit 1
