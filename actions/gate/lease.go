@@ -116,6 +116,13 @@ func writeLease(ctx context.Context, h engine.Host, kubeconfig string, l lease) 
 	} else {
 		response, err = client.Replace(ctx, h, kube.LeasesPath+"/"+leaseName, body)
 	}
+	if kubeapi.LacksRawReplace(err) {
+		replace := client.Command("replace", "--validate=false", "-o", "json", "-f", "-")
+		replace.Stdin = body
+		var out engine.Output
+		out, err = h.Exec(ctx, replace)
+		response = out.Stdout
+	}
 	if err != nil {
 		return l, err
 	}

@@ -67,7 +67,7 @@ warning. resume and rollback take over the Lease of their run immediately. So do
 --break-lock, if that run was started on this machine and has ended. If another run
 takes over the Lease anyway, no further steps are started.
 
-If the API does not answer, or the host has no kubectl (1.16 or later), this is only
+If the API does not answer, or the host has no kubectl, this is only
 a warning: the locks on the hosts still prevent two runs on the same host. The
 warning is omitted if one of this node's certificates is the cause.`,
 		Example: `- id: cluster_lock

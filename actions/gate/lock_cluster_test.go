@@ -150,6 +150,26 @@ func TestLockCluster(t *testing.T) {
 	require.Equal(t, "bob@other 20260102T030500Z-bbbbbb", s.spec()["holderIdentity"])
 }
 
+// TestLeaseWithKubectl115 follows pkg/kubectl/cmd/replace/replace.go of Kubernetes 1.15.12, which has no flag --raw.
+func TestLeaseWithKubectl115(t *testing.T) {
+	s, m1 := &leaseServer{}, hosttest.NewFake()
+	m1.Handle("kubectl", func(_ context.Context, c engine.Command) (engine.Output, error) {
+		if c.Argv[4] == "replace" {
+			if slices.Contains(c.Argv, "--raw") {
+				return engine.Output{Code: 1, Stderr: []byte("Error: unknown flag: --raw\n")}, nil
+			}
+			require.Contains(t, c.Line(), "-o json")
+			const path = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/certbook"
+			c.Argv = slices.Concat(c.Argv[:5], []string{"--raw", path, "--validate=false", "-f", "-"})
+		}
+		return s.kubectl(c), nil
+	})
+	ann := clusterLock("ann@ctl", "20260102T030405Z-aaaaaa")
+	takes(t, m1, ann)
+	require.NoError(t, ann.Release(t.Context(), m1))
+	takes(t, m1, clusterLock("bob@other", "20260102T030500Z-bbbbbb"))
+}
+
 func TestLockClusterAbandoned(t *testing.T) {
 	s := &leaseServer{}
 	f := s.host()
