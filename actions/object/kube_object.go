@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -243,6 +244,9 @@ func (a *KubeObject) difference(ctx context.Context, p engine.Probe) (string, er
 		return "", err
 	}
 	_, err = p.Query(ctx, diff)
+	if kubeapi.LacksFlag(err, "--server-side") { // Its exit status is the same as for a difference.
+		return "", display.Errorf("kube-object needs kubectl 1.18 or later on this host; use run-command instead")
+	}
 	if exit, ok := errors.AsType[*engine.ExitError](err); ok && exit.Code == 1 { // greater if it has failed
 		return "different from the manifest", nil
 	}
