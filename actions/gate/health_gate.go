@@ -131,7 +131,8 @@ func (a *HealthGate) refuse(ctx context.Context, p engine.Probe, members, server
 		return err
 	}
 	if onlyLeases := len(members.problems)+len(servers.missed) == 0; onlyLeases {
-		return errors.New(problems + display.Message("; its log says why: 'kubectl -n kube-system logs -l tier=control-plane --prefix'; "+
+		return errors.New(problems + display.Message("; its log says why: "+
+			"'kubectl -n kube-system logs -l \"component in (kube-controller-manager,kube-scheduler)\"'; "+
 			"'certbook check' shows whether certificates are the reason, and what repairs them"))
 	}
 	return errors.New(problems + display.Message("; fix that first; if a master no longer exists, "+

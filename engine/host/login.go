@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // ErrAuth is returned if a server rejects the login.
@@ -40,6 +41,7 @@ func (e authError) Is(target error) bool { return target == ErrAuth }
 // require several of these methods.
 type login struct {
 	hop    *hop
+	server ssh.ConnMetadata
 	keys   *keyring
 	answer func(text string, echo bool) (string, error) // nil if there is nobody to ask
 
@@ -54,6 +56,7 @@ type login struct {
 // nextMethod returns the next method to try. If there is none, the error says why the login has failed.
 func (l *login) nextMethod(state *ssh.ClientAuthContext) (ssh.AuthMethod, error) {
 	l.allowed, l.accepted = state.AllowedMethods, state.PartialSuccessMethods
+	l.server = state.Metadata
 	if slices.Contains(l.allowed, "publickey") {
 		if keys := l.keys.nextKeys(); keys != nil {
 			return ssh.PublicKeys(keys...), nil
@@ -141,9 +144,17 @@ func (l *login) refused() error {
 		}
 		return display.WithFix(authError(display.Message("user %s: no key to log in with", user)), fix)
 	}
-	return display.WithFix(authError(display.Message("%s rejects the login of user %s with these keys: %s", at, user, tried)),
-		display.Message("check the name of the user, or add one of the keys to authorized_keys there"))
+	fix := display.Message("check the name of the user, or add one of the keys to authorized_keys there")
+	isRSA := func(key ssh.Signer) bool { return key.PublicKey().Type() == ssh.KeyAlgoRSA }
+	if slices.ContainsFunc(l.keys.list, isRSA) && mayLackSHA2().Match(l.server.ServerVersion()) {
+		fix = display.Message("%s; this old OpenSSH may offer RSA only with SHA-1, so try an Ed25519 or ECDSA key", fix)
+	}
+	return display.WithFix(authError(display.Message("%s rejects the login of user %s with these keys: %s", at, user, tried)), fix)
 }
+
+// mayLackSHA2 matches the servers that do not announce RSA signatures with SHA-2. OpenSSH has them since 7.2, but 7.4
+// leaves them out of its list unless the distribution has patched it.
+var mayLackSHA2 = lazy.Regexp(`OpenSSH_([1-6]\.|7\.[014])`)
 
 // outOfDateCertificate returns an error if the user has SSH certificates, and none of them is valid now. A
 // server does not say why it rejects a key.

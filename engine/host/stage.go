@@ -82,7 +82,8 @@ func explainDial(address string, err error) error {
 		fix = display.Message("check the address and port in the inventory, and firewalls")
 	case errors.As(err, &refused) && refused.Reason == ssh.Prohibited:
 		text = display.Message("the jump host before %s does not allow forwarding", address)
-		fix = display.Message("enable it in its sshd_config: AllowTcpForwarding yes, PermitOpen any")
+		fix = display.Message("enable it in its sshd_config: AllowTcpForwarding yes, PermitOpen any; " +
+			"with OpenSSH 7.4 or older, also check that it can resolve and reach this address")
 	case errors.As(err, &refused):
 		text = display.Message("the jump host cannot connect to %s: %s", address, refused.Message)
 		fix = display.Message("check the address and port in the inventory, and that sshd is running")

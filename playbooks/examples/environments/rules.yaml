@@ -51,7 +51,15 @@ insert:
         action: run-command
         when: vars.careful && "masters" in host.groups && not change.down
         with:
-          argv: [kubectl, --kubeconfig=/etc/kubernetes/admin.conf, drain, "${change.node}", --ignore-daemonsets, --delete-emptydir-data, --timeout=5m]
+          argv:
+            - kubectl
+            - --kubeconfig=/etc/kubernetes/admin.conf
+            - drain
+            - ${change.node}
+            - --ignore-daemonsets
+            # kubectl has the new name from 1.20 on, and the old one until 1.30. It may be older or newer than kubeadm.
+            - "${change.kubeadm matches '^v1[.](1[0-9]|2[0-4])[.]' ? '--delete-local-data' : '--delete-emptydir-data'}"
+            - --timeout=5m
           harmless: true
 
       - id: leave

@@ -2,6 +2,7 @@ package secrets
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +12,9 @@ import (
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
+
+// setField is the format of a sed command that gives a field of a Secret's data a new value, in the JSON of kubectl.
+const setField = `/^ {4}.data.:/,/}/{/\"%s\":/s|: \".*\"|: \"%s\"|};`
 
 // cure says how to update a copy. The key is no argument of a program, because all users of a master could see that.
 // No colon follows the name of a key, because a report would redact what comes next.
@@ -25,14 +29,14 @@ func (c Copy) cure() string {
 		return display.Message("give it a renewed certificate with its key ('kubectl -n %s edit secret %s'), and restart the pods that use it",
 			c.secret.Namespace, c.secret.Name)
 	}
-	var steps, entries, arguments []string
+	var steps, arguments []string
 	for i, v := range values { // The Secret stays as it is if a value cannot be read.
 		steps = append(steps, fmt.Sprintf(`v%d=$(%s) && test -n "$v%[1]d"`, i, v.command))
-		entries = append(entries, `\"%s\":\"%s\"`)
-		arguments = append(arguments, fmt.Sprintf(`%s "$v%d"`, v.field, i))
+		arguments = append(arguments, fmt.Sprintf(`"%s" "$v%d"`, regexp.QuoteMeta(v.field), i))
 	}
-	command := fmt.Sprintf(`(%s && printf "{\"data\":{%s}}" %s | %s patch secret %s --patch-file /dev/stdin)`,
-		strings.Join(steps, " && "), strings.Join(entries, ","), strings.Join(arguments, " "), kubectl, c.secret.Name)
+	// Before 1.20, 'kubectl patch' takes a patch only as an argument. 'kubectl edit' sends the same request.
+	command := fmt.Sprintf(`(%s && printf "%s" %s | KUBE_EDITOR="sed -r -i -f -" %s edit secret %s -o json)`,
+		strings.Join(steps, " && "), setField, strings.Join(arguments, " "), kubectl, c.secret.Name)
 	return display.Message("if the Secret is meant to have these permissions, run this once, as root on a master with a renewed %s: '%s'; then restart the pods that use it",
 		c.original.Name, command)
 }

@@ -126,8 +126,9 @@ func TestFormsOfCopies(t *testing.T) {
 		holders++
 		copies := copiesIn(secret, m.found())
 		require.Len(t, copies, 1, secret.Name)
-		verb, _, _ := strings.Cut(secret.Name, "-")
-		require.Contains(t, copies[0].cure(), " "+verb+" secret "+secret.Name)
+		require.Contains(t, copies[0].cure(), " edit secret "+secret.Name)
+		isWholeCommand := strings.Contains(copies[0].cure(), "run this once")
+		require.Equal(t, strings.HasPrefix(secret.Name, "patch-"), isWholeCommand, secret.Name)
 		_, redacted := schema.Scrub("", copies[0].cure())
 		require.Zero(t, redacted, copies[0].cure())
 		return false
