@@ -57,3 +57,16 @@ func TestKeysOfNotifications(t *testing.T) {
 		require.Contains(u, <-messages, "sa.pub")
 	})
 }
+
+// TestObservations has a timer of the release with a short threshold, which only the observations of the hosts store.
+// The status must keep to it, although today's check calls the certificates due.
+func TestObservations(t *testing.T) {
+	eachReleaseSince(t, "0.9.0", func(u *upgrade) {
+		u.sandbox("--try")
+		u.want(0, u.old, "run --unattended --set renew_before=2d"+allMasters)
+		u.alike("status")
+
+		u.want(3, u.now, "check"+allMasters)
+		u.want(0, u.now, "status")
+	})
+}
