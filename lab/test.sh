@@ -125,6 +125,19 @@ run_on_debian13() {
 	go_test ./cmd/acceptance/contract "$@" -skip '^TestAgainstAnsible$'
 }
 
+# run_with_oldest runs the tests of each package that has scripts for hosts, and the contract of the actions, with the
+# oldest packaged programs.
+run_with_oldest() {
+	if ! programs=$(sh lab/oldest/install.sh "$cache/oldest"); then
+		status=1
+		return
+	fi
+	with_scripts=$(find ./actions ./engine -type d -name scripts -printf '%h\n')
+	go_test -p 1 -tags full -exec "sh '$PWD/lab/oldest/enter.sh' '$programs'" \
+		-skip "$(grep '^[A-Z]' lab/oldest/left-out.txt | pattern)" \
+		./lab/oldest $with_scripts ./actions/internal/hostio/secrets ./cmd/acceptance/contract
+}
+
 parts() {
 	printf '%s\n' quick packages
 	awk '/^[a-z]/ && !seen[$1]++ { print $1 }' lab/test-parts.txt
@@ -135,6 +148,7 @@ run_part() {
 	case $1 in
 	quick) run_quick ;;
 	debian-13) run_on_debian13 ;;
+	oldest) run_with_oldest ;;
 	compat-*) go_test ./lab/compat -tags compat -parallel 6 -release "${1#compat-}" ;;
 	*)
 		all=$(sh lab/test-list.sh)

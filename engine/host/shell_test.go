@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -55,6 +56,7 @@ func query(t *testing.T, h *Host, script string, args ...string) (engine.Output,
 // TestShell runs many commands in one shell: each output is complete and separate.
 func TestShell(t *testing.T) {
 	h, c := started(t, false)
+	killed := regexp.MustCompile(`^Killed\n|^sh: line \d+: +\d+ Killed .*\n`) // dash and bash report a signal in these ways.
 	big := strings.Repeat("\x01\x01 0123456789abcdef", 20_000)
 	for range 3 {
 		for _, one := range []struct {
@@ -78,7 +80,7 @@ func TestShell(t *testing.T) {
 				require.NoError(t, err, one.script)
 			}
 			require.True(t, one.out == string(out.Stdout), "%s: %.80q", one.script, out.Stdout)
-			require.Equal(t, one.errOut, strings.ReplaceAll(string(out.Stderr), "Killed\n", ""), one.script)
+			require.Equal(t, one.errOut, killed.ReplaceAllString(string(out.Stderr), ""), one.script)
 		}
 	}
 	require.EqualValues(t, 1, c.shells.Load())

@@ -16,6 +16,7 @@ import (
 	"math/big"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -164,7 +165,11 @@ func newKey(t *testing.T, kind string) (private, public []byte) {
 func testKeys(t *testing.T, s *suite) {
 	want := map[string][]byte{}
 	var names []string
-	for name, kind := range map[string]string{"rsa.key": "RSA PRIVATE KEY", "ec 'x'.key": "EC PRIVATE KEY", "ed.key": "PRIVATE KEY"} {
+	kinds := map[string]string{"rsa.key": "RSA PRIVATE KEY", "ec 'x'.key": "EC PRIVATE KEY", "ed.key": "PRIVATE KEY"}
+	if os.Getenv("CERTBOOK_TESTS_OLDEST") != "" {
+		delete(kinds, "ed.key") // OpenSSL 1.0.2 has no Ed25519.
+	}
+	for name, kind := range kinds {
 		private, public := newKey(t, kind)
 		want[s.put(t, name, string(private))] = public
 		b64 := base64.StdEncoding.EncodeToString(private)

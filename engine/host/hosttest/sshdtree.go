@@ -67,7 +67,7 @@ func SudoUser(t *testing.T, password string) (name string) {
 	name = fmt.Sprintf(strings.Replace(TestUsers, "*", "%x", 1), time.Now().UnixNano()&0xffffff)
 	secret, rule := "*", " ALL=(ALL:ALL) NOPASSWD: ALL\n"
 	if password != "" {
-		cmd := exec.Command("openssl", "passwd", "-6", "-stdin")
+		cmd := exec.Command("/usr/bin/openssl", "passwd", "-6", "-stdin") // The PATH may lead to one without -6.
 		cmd.Stdin = strings.NewReader(password)
 		out, err := cmd.Output()
 		require.NoError(t, err)

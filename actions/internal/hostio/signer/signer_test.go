@@ -3,6 +3,7 @@ package signer
 import (
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -50,7 +51,7 @@ func issue(t *testing.T, kinds ...string) {
 			require.False(t, c.IsCA)
 			require.Equal(t, key, c.RawSubjectPublicKeyInfo)
 			nodetest.Put(t, at("/a.crt"), string(certificate.EncodeChain([]*x509.Certificate{c})), 0o600)
-			openssl("verify -no_check_time -CAfile ca.crt -purpose sslserver -verify_hostname a.example a.crt")
+			openssl(fmt.Sprintf("verify -attime %d -CAfile ca.crt -purpose sslserver -verify_hostname a.example a.crt", now.Unix()+60))
 		}
 		_, err = ca.Issue(t.Context(), like, key, now.Add(11*nodetest.Day), nodetest.Day)
 		require.ErrorContains(t, err, "CA ca expired on")

@@ -25,7 +25,7 @@ x509() {
 }
 
 # subject_is FILE SUBJECT
-subject_is() { test "$(x509 "$1" -subject -nameopt RFC2253)" = "subject=$2"; }
+subject_is() { test "$(x509 "$1" -subject -nameopt RFC2253 | sed 's|^subject= *||')" = "$2"; }
 
 # lasts FILE DAYS succeeds if a certificate expires within a day of that time.
 lasts() { x509 "$1" -checkend $((($2 - 1) * 86400)) && ! x509 "$1" -checkend $((($2 + 1) * 86400)); }
