@@ -19,7 +19,9 @@ import (
 
 func TestEd25519(t *testing.T) { issue(t, "ed25519") }
 
-func TestIssue(t *testing.T) { issue(t, "rsa:2048", "ec -pkeyopt ec_paramgen_curve:P-384") }
+func TestIssue(t *testing.T) {
+	issue(t, "rsa:2048", "ec -pkeyopt ec_paramgen_curve:P-384 -pkeyopt ec_param_enc:named_curve")
+}
 
 // issue signs with CAs that openssl has made, and has openssl verify the result.
 func issue(t *testing.T, kinds ...string) {
