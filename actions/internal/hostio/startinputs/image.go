@@ -10,6 +10,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"certbook/actions/kube"
 	document "certbook/actions/kube/input"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -159,7 +160,10 @@ func (h *host) findSandboxImage(ctx context.Context) string {
 	if argv == nil {
 		return ""
 	}
-	out, _ := h.probe.Query(ctx, engine.Command{Argv: argv})
+	out, err := h.probe.Query(ctx, engine.Command{Argv: argv})
+	if err != nil && runtime.Kind == kube.Containerd { // Version 1.2 cannot print its configuration.
+		out.Stdout, _ = h.read(ctx, "/etc/containerd/config.toml")
+	}
 	if setting := sandboxSetting().FindSubmatch(out.Stdout); setting != nil {
 		return string(setting[1])
 	}

@@ -50,7 +50,7 @@ func pullAll(ctx context.Context, p engine.Probe, pulls []pull, onlyWarns bool) 
 }
 
 // needsLogin matches the answer of a registry that wants credentials.
-var needsLogin = lazy.Regexp(`(?i)unauthorized|authorization failed|no basic auth|access denied|forbidden`)
+var needsLogin = lazy.Regexp(`(?i)unauthorized|authorization failed|no basic auth|access denied|no pull access|forbidden`)
 
 func (one pull) run(ctx context.Context, h engine.Host) error {
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
@@ -94,6 +94,8 @@ func (one pull) command(ctx context.Context, p engine.Probe) engine.Command {
 	return toolCommand(one.runtime, "images", "pull", fullName(one.image))
 }
 
+var tagOrDigest = lazy.Regexp(`[:@][^/]*$`)
+
 // byHand says how to get the image without a registry.
 func (one pull) byHand() string {
 	save, load := "podman save -o image.tar "+one.image, "podman load -i image.tar"
@@ -101,7 +103,10 @@ func (one pull) byHand() string {
 	case kube.Docker:
 		save, load = "docker save -o image.tar "+one.image, "docker load -i image.tar"
 	case kube.Containerd:
-		save, load = "ctr -n k8s.io images export image.tar "+fullName(one.image), "ctr -n k8s.io images import image.tar"
+		name := fullName(one.image)
+		repository := tagOrDigest().ReplaceAllString(name, "") // The archives of containerd 1.2 only have the tag.
+		save = "ctr -n k8s.io images export image.tar " + name
+		load = "ctr -n k8s.io images import --base-name " + repository + " image.tar"
 	}
 	return display.Message("run '%s' on a machine that has the image, copy that file to this node, and run '%s'", save, load)
 }

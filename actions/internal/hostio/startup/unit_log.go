@@ -18,7 +18,8 @@ var unitReloads = lazy.Regexp(`^Reload(?:ing|ed| failed for) `)
 // command that shows the whole log.
 func WithUnitLog(ctx context.Context, p engine.Probe, failure error, unit string, since time.Time) error {
 	recently := fmt.Sprintf("--since=-%ds", int(time.Since(since).Seconds())+2) // The host's clock may differ.
-	argv := []string{"journalctl", "-q", "--no-pager", "-o", "cat", "-n", "3000", recently, "-u", unit}
+	// The lines are not limited, because systemd 219 would keep the first ones after --since, and not the last.
+	argv := []string{"journalctl", "-q", "--no-pager", "-o", "cat", recently, "-u", unit}
 	out, _ := p.Query(ctx, engine.Command{Argv: argv}) // A host may have no journal.
 	log := reasons(slices.DeleteFunc(lastAttempt(string(out.Stdout)), unitReloads().MatchString))
 	if len(log) == 0 {
