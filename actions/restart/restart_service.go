@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -34,6 +35,8 @@ type RestartService struct {
 	before  systemd.Unit
 	health  string // URL, or ""
 
+	dependents []string // These services require the unit, and were running before the step.
+
 	beforeRun, beforeStep serviceState
 	exitsAsBefore         bool // A rollback has brought back the files with which the service kept exiting.
 }
@@ -56,7 +59,8 @@ health_url that fails while no restart is needed.
 
 The service must then stay up for 5 seconds, or for 2 after a restart with
 health_url, but no longer than wait. If it exits, the step fails and quotes its log.
-A oneshot unit only has to succeed.
+A oneshot unit only has to succeed. Services that have stopped because they require
+this one are started again. haproxy and nginx test their configuration first.
 
 A rollback restores the files, and then restarts or reloads the service again. If
 the service did not run before, the rollback stops it. It never stops the kubelet,
@@ -220,6 +224,9 @@ func (a *RestartService) checkUnit(ctx context.Context, p engine.Probe, u system
 		change.Why = display.Message("it does not stay up")
 	}
 	if a.isKubelet() {
+		if startinputs.RepairSparesKubelet(ctx, p) {
+			return engine.Result{}, nil
+		}
 		change.Cost = node.KeepsAPI(node.KubeletRestart)
 		a.markOwnFiles(&change)
 	}

@@ -14,5 +14,6 @@ var (
 	armScript    = script.Read(scripts, "arm.sh")
 	disarmScript = script.Read(scripts, "disarm.sh")
 
-	pathTimesScript = script.Read(scripts, "path-times.sh")
+	dependentsScript = script.Read(scripts, "dependents.sh")
+	pathTimesScript  = script.Read(scripts, "path-times.sh")
 )

@@ -8,4 +8,6 @@ import (
 	"certbook/engine/host/hosttest"
 )
 
-func TestEachShell(t *testing.T) { hosttest.EachShell(t, TestArm, TestMovedFile) }
+func TestEachShell(t *testing.T) {
+	hosttest.EachShell(t, TestArm, TestMovedFile, TestRunningDependents)
+}

@@ -87,13 +87,25 @@ func (a *RestartService) load(ctx context.Context, h engine.Host, op operation, 
 	if mayBeAtStartLimit && op == restartUnit {
 		a.resetFailures(ctx, h)
 	}
+	if len(a.dependents) == 0 && a.before.HasDependents {
+		a.dependents = a.runningDependents(ctx, h)
+	}
 	began := time.Now()
 	err := a.systemctl(ctx, h, op)
 	if a.failed = err != nil; !a.failed {
 		a.done = op
 		err = a.awaitUp(ctx, h, kubelet)
 	}
-	if err == nil || startup.IsBlocked(err) || ctx.Err() != nil {
+	if err == nil && op == reloadUnit {
+		err = startup.RejectedReload(ctx, h, a.Name, began)
+		a.failed = err != nil
+	}
+	if err == nil {
+		err = a.startDependents(ctx, h)
+		a.failed = err != nil
+		return err
+	}
+	if startup.IsBlocked(err) || ctx.Err() != nil {
 		return err
 	}
 	return startup.WithUnitLog(ctx, h, err, a.Name, began)

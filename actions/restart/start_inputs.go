@@ -67,9 +67,13 @@ func (a *RestartService) MayNotStart(ctx context.Context, p engine.Probe) bool {
 
 // CheckStart returns an error if the service is running, and would not start again.
 func (a *RestartService) CheckStart(ctx context.Context, p engine.Probe, changes []engine.Change) (startinputs.Preparation, error) {
-	if changes[0].To != "restarted" { // A reload or a stop needs no start.
+	onlyReloads := changes[0].To == "reloaded"
+	if onlyStops := changes[0].To != "restarted" && !onlyReloads; onlyStops {
 		return nil, nil
 	}
-	restart := startinputs.Restart{Units: []string{a.Name}, NoDaemonReload: !a.DaemonReload, Force: a.Force, Expected: a.Reads}
+	restart := startinputs.Restart{
+		Units: []string{a.Name}, Expected: a.Reads,
+		OnlyReloads: onlyReloads, NoDaemonReload: !a.DaemonReload, Force: a.Force,
+	}
 	return restart.Check(ctx, p)
 }

@@ -181,3 +181,13 @@ func TestRollbackReturnsState(t *testing.T) {
 		s.sh("systemctl is-active etcd")
 	})
 }
+
+func TestRollbackStartsDependents(t *testing.T) {
+	withSystemd(t, "bound", func(t *testing.T, s site) {
+		s.startApp(daemon)
+		s.put("units/vip.service", "[Unit]\nBindsTo=app.service\nAfter=app.service\n[Service]\nExecStart=/bin/sleep 999\n")
+		s.sh("systemctl daemon-reload; systemctl start vip")
+		s.runSteps(1, "action: write-file, with: {dest: /srv/conf, text: bad}", restartApp)
+		require.Equal(t, "active\nactive\n", s.sh("systemctl is-active app vip"))
+	})
+}

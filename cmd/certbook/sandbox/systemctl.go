@@ -154,6 +154,7 @@ func markStarted(root, unit string) error {
 var knownProperties = []string{
 	"Type", "RemainAfterExit", "NRestarts", "ExecMainStartTimestampMonotonic", "LoadState", "ActiveState", "SubState",
 	"UnitFileState", "ActiveEnterTimestampMonotonic", "CanReload", "InvocationID",
+	"RequiredBy", "BoundBy", "ConsistsOf",
 }
 
 // showUnit is 'systemctl show --property'. The real one prints hundreds of properties without that flag.

@@ -88,6 +88,11 @@ type state struct {
 	isChangedInRun bool // It was changed after the run had begun, perhaps by a command.
 }
 
+// isMissing reports whether a path is known not to exist, and no earlier step of a plan would create it.
+func (h *host) isMissing(ctx context.Context, file string) bool {
+	return isPlainPath(file) && !h.isPending(file) && h.stat(ctx, file)[file].kind == kindMissing
+}
+
 // stat returns the states of some paths.
 func (h *host) stat(ctx context.Context, paths ...string) map[string]state {
 	original := map[string]string{}

@@ -76,7 +76,7 @@ func (p *process) isBinaryOfKubelet(ctx context.Context, file string) bool {
 // canBootstrap reports whether the kubelet can get a new kubeconfig by itself.
 func (p *process) canBootstrap(ctx context.Context) bool {
 	file := p.args.Value("bootstrap-kubeconfig")
-	return isPlainPath(file) && p.stat(ctx, file)[file].kind != kindMissing
+	return isPlainPath(file) && !p.isMissing(ctx, file)
 }
 
 // examineLostFlags compares the flags of the running kubelet with those of the next one. That is the only trace of a
@@ -123,6 +123,10 @@ func (p *process) examineSettings(ctx context.Context, config kubeletConfig, loa
 			display.Message("set staticPodPath: %s in %s", layout.ManifestsDir, configFile))
 	}
 	if p.hasNewInput {
+		if runtime, err := kube.DetectRuntime(layout); err == nil && p.isMissing(ctx, runtime.Socket()) {
+			p.refuse(display.Message("%s (%s) %s", runtime.Socket(), runtime.From, display.Message("is missing")),
+				display.Message("start the container runtime, or correct the kubelet's setting"))
+		}
 		p.obstacles = append(p.obstacles, p.missingResolvConf(ctx, resolvConfOf(p.args, config))...)
 	}
 }
@@ -137,9 +141,7 @@ var (
 
 // tryKubelet has the installed kubelet judge its flags and its configuration.
 func (p *process) tryKubelet(ctx context.Context, programFile string, inputs []input) {
-	line := strings.Join(p.args, " ")
-	needsSystemd := strings.ContainsAny(line, `%\`) || strings.Contains(line, redacted)
-	if path.Base(programFile) != kubelet || needsSystemd {
+	if path.Base(programFile) != kubelet || !isLiteral(p.args) {
 		return
 	}
 	argv := append([]string{programFile}, p.args...)

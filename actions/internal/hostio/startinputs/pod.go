@@ -181,7 +181,7 @@ func (h *host) loadedResolvConf(ctx context.Context) string {
 
 // missingResolvConf returns an obstacle if that file is missing. The kubelet reads it for each container.
 func (h *host) missingResolvConf(ctx context.Context, file string) []obstacle {
-	if !isPlainPath(file) || h.isPending(file) || h.stat(ctx, file)[file].kind != kindMissing {
+	if !h.isMissing(ctx, file) {
 		return nil
 	}
 	return []obstacle{{

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -24,6 +25,7 @@ type Restart struct {
 	Node       Node
 
 	RecreatesPods  bool     // The step moves the manifests, so that the kubelet also creates new pod sandboxes.
+	OnlyReloads    bool     // The units keep running, and only read their configuration again.
 	NoDaemonReload bool     // systemd keeps the definitions that it has loaded.
 	Force          bool     // A changed encryption config is only a warning.
 	Expected       []string // The step is meant to apply the files that match these patterns.
@@ -69,6 +71,22 @@ func (r Restart) IsDoubtful(ctx context.Context, p engine.Probe) bool {
 // WouldFail reports whether a process would not start again.
 func (r Restart) WouldFail(ctx context.Context, p engine.Probe) bool {
 	return slices.ContainsFunc(r.examine(ctx, p), func(found *process) bool { return len(found.obstacles) > 0 })
+}
+
+// RepairSparesKubelet reports whether a repair must leave a running kubelet alone, and warns if so. Without a kubelet, it
+// could not restart the control plane either.
+func RepairSparesKubelet(ctx context.Context, p engine.Probe) bool {
+	if !inrun.IsRepair(p) {
+		return false
+	}
+	obstacles := obstaclesOf(Restart{Units: []string{kubelet}}.examine(ctx, p))
+	if len(obstacles) == 0 || startup.KubeletIsDown(ctx, p, kube.Layout{}) { // One that keeps exiting is active at times.
+		return false
+	}
+	for _, err := range obstacles {
+		engine.Warn(ctx, display.Message("the repair leaves the kubelet running: %v", err))
+	}
+	return true
 }
 
 // Check returns an error if the restart must not be made, and gives the step its warnings. The preparation is nil if

@@ -204,6 +204,10 @@ esac`)
 		require.ErrorContains(t, err, "correct that in "+s.at("flags.env"))
 		require.NotContains(t, err.Error(), "--port")
 	}
+	require.False(t, RepairSparesKubelet(t.Context(), s))
+	s.isRepair = true
+	require.True(t, RepairSparesKubelet(t.Context(), s))
+	s.isRepair = false
 	s.put("flags.env", "FLAGS=--hostname-override=other.test")
 	require.NoError(t, s.check(restart))
 	require.Contains(t, s.changed(restart), s.at("kubelet")+" v1.34.3")
@@ -220,4 +224,22 @@ func TestPodNeedsAKubelet(t *testing.T) {
 	require.ErrorContains(t, s.check(restart), "(resolvConf) is missing")
 	s.put("config.yaml", `resolvConf: ""`)
 	require.NoError(t, s.check(restart))
+}
+
+// TestBalancerJudgesItsConfig has the settings of Debian's unit for haproxy.
+func TestBalancerJudgesItsConfig(t *testing.T) {
+	const unit = "BindReadOnlyPaths=/dev/log:/var/lib/haproxy/dev/log\nEnvironment=CONFIG=@/a.cfg\nExecStart=@/bin/haproxy -Ws -f $CONFIG\n"
+	s := newSite(t)
+	s.put("properties", "Id=haproxy.service\nFragmentPath=@/haproxy.service\n")
+	s.put("haproxy.service", unit)
+	s.program("id", "echo 0")
+	s.program("haproxy", `[ "$4" = -c ] && grep -q bind "$3" || { printf '[ALERT] %s\n' 'unknown keyword' 'Fatal errors'; exit 1; }`)
+	restart := Restart{Units: []string{"haproxy"}}
+	s.put("a.cfg", "bind")
+	require.NoError(t, s.check(restart))
+	require.Contains(t, s.changed(restart), s.at("a.cfg"))
+	s.put("a.cfg", "bnid")
+	require.ErrorContains(t, s.check(restart), "unknown keyword")
+	s.put("haproxy.service", unit+"Environment=ADDRESS=127.0.0.1")
+	require.NoError(t, s.check(restart), "the configuration may need that variable")
 }

@@ -14,5 +14,6 @@ var (
 	invalidScript    = script.Read(scripts, "invalid.sh")
 	definitionScript = script.Read(scripts, "definition.sh")
 	tryKubeletScript = script.Read(scripts, "try-kubelet.sh")
+	testConfigScript = script.Read(scripts, "test-config.sh")
 	encryptionScript = script.Read(scripts, "encryption.sh")
 )

@@ -9,5 +9,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestRandomDamage, TestEncryptionConfig, TestUnits, TestKubeletJudgesItsSettings)
+	hosttest.EachShell(t, TestRandomDamage, TestEncryptionConfig, TestUnits, TestBalancerJudgesItsConfig, TestKubeletJudgesItsSettings)
 }

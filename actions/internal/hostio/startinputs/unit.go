@@ -54,7 +54,9 @@ func (p *process) examineUnit(ctx context.Context, name string) {
 	service, inputs, isKnown := p.readDefinition(ctx, loaded)
 	command := service.Command()
 	switch {
-	case !isKnown || service.HasOwnMounts:
+	case p.restart.OnlyReloads && (!isKnown || len(command) == 0):
+		return
+	case !isKnown:
 		p.examineInputs(ctx, inputs)
 		return
 	case len(command) == 0 && loaded.get("Program") != "":
@@ -65,6 +67,16 @@ func (p *process) examineUnit(ctx context.Context, name string) {
 	}
 
 	p.args = slices.Concat(command[1:], flagsInVariables(p.name, service.Variables, command[1:]))
+	if p.restart.OnlyReloads {
+		p.testConfig(ctx, service)
+		return
+	}
+	p.onHost = func(file string) string {
+		if slices.ContainsFunc(service.MountPoints, func(dir string) bool { return isWithin(file, dir) }) {
+			return ""
+		}
+		return path.Clean(file)
+	}
 	inputs = append(inputs, p.inputsOfCommands(service)...)
 	if p.name == kubelet {
 		if turnsSwapOff := strings.Contains(strings.Join(service.StartPre, " "), "swapoff"); turnsSwapOff {
@@ -73,6 +85,7 @@ func (p *process) examineUnit(ctx context.Context, name string) {
 		p.examineKubelet(ctx, programOf(command[0]), inputs, loaded)
 	} else {
 		p.examineInputs(ctx, inputs)
+		p.testConfig(ctx, service)
 	}
 }
 
@@ -167,6 +180,12 @@ func (p *process) inputsOfCommands(s unitfile.Service) []input {
 		inputs = append(inputs, in)
 	}
 	return inputs
+}
+
+// isLiteral reports whether systemd would pass some arguments as they are, and none has lost a secret.
+func isLiteral(args []string) bool {
+	line := strings.Join(args, " ")
+	return !strings.ContainsAny(line, `%\`) && !strings.Contains(line, redacted)
 }
 
 // programOf returns the program in a command of a unit, without the prefixes of systemd.

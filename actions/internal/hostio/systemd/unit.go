@@ -33,6 +33,7 @@ type Unit struct {
 
 	Oneshot          bool
 	RemainsAfterExit bool
+	HasDependents    bool // Other units stop together with it.
 	CannotReload     bool // systemd would refuse to reload it, usually because it has no ExecReload.
 }
 
@@ -84,6 +85,7 @@ func newUnit(properties map[string]string) Unit {
 		Activation:       cmp.Or(activated, start),
 		Oneshot:          properties["Type"] == "oneshot",
 		RemainsAfterExit: properties["RemainAfterExit"] == "yes",
+		HasDependents:    cmp.Or(properties["RequiredBy"], properties["BoundBy"], properties["ConsistsOf"]) != "",
 		CannotReload:     properties["CanReload"] == "no",
 	}
 	began, uptime, now := number(start)/1e6, number(properties["Uptime"]), number(properties["Now"])

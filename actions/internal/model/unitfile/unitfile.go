@@ -28,7 +28,8 @@ type Service struct {
 	EnvironmentFiles []EnvironmentFile
 	Variables        map[string]string
 	WorkingDirectory string
-	HasOwnMounts     bool // The service sees other files than the host does, as with RootDirectory.
+	User             string
+	MountPoints      []string // Below these paths, the service sees other files than the host does.
 
 	expanded int // total size of expanded variables
 }
@@ -64,8 +65,16 @@ func (s *Service) Read(data []byte) {
 			}
 		case "WorkingDirectory":
 			s.WorkingDirectory = value
-		case "RootDirectory", "RootImage", "BindPaths", "BindReadOnlyPaths":
-			s.HasOwnMounts = true
+		case "User":
+			s.User = value
+		case "RootDirectory", "RootImage":
+			s.MountPoints = append(s.MountPoints, "/")
+		case "BindPaths", "BindReadOnlyPaths":
+			for _, mount := range Words(value) { // Each is SOURCE, SOURCE:DESTINATION or SOURCE:DESTINATION:OPTIONS.
+				if parts := strings.Split(mount, ":"); len(parts) > 1 {
+					s.MountPoints = append(s.MountPoints, parts[1])
+				}
+			}
 		}
 	}
 }

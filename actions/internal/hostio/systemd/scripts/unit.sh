@@ -6,7 +6,7 @@
 . ../../../../../engine/script/scripts/uptime.sh
 state=LoadState,ActiveState,SubState,UnitFileState
 start=InvocationID,ExecMainStartTimestampMonotonic,ActiveEnterTimestampMonotonic
-properties=$(systemctl show -p "$state,$start,Type,RemainAfterExit,CanReload" -- "$1")
+properties=$(systemctl show -p "$state,$start,Type,RemainAfterExit,CanReload,RequiredBy,BoundBy,ConsistsOf" -- "$1")
 status=$?
 
 # Red Hat's systemd 219 exits with 1 if it lacks one of the properties, but it prints the others.

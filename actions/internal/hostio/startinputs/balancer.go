@@ -1,0 +1,45 @@
+package startinputs
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/model/unitfile"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// testFlags has the flags with which the usual load balancers of a control plane test their configuration, and exit.
+var testFlags = map[string]string{"haproxy": "-c", "nginx": "-t"}
+
+// testConfig has a load balancer judge its own configuration.
+func (p *process) testConfig(ctx context.Context, s unitfile.Service) {
+	programFile := programOf(s.Start)
+	flag := testFlags[path.Base(programFile)]
+	mayGetOtherFiles := p.isPlan && len(p.runChanges) > 0
+	if flag == "" || len(p.obstacles) > 0 || mayGetOtherFiles || !startsLikeAShell(s) {
+		return
+	}
+	test := engine.Command{Argv: slices.Concat([]string{programFile}, p.args, []string{flag})}
+	out, _ := p.probe.Query(ctx, engine.Script("test the configuration of "+p.name, testConfigScript, test.Argv...))
+	if alert := startup.FirstAlert(string(out.Stdout)); alert != "" {
+		p.refuse(display.Message("it rejects its settings: %s", display.Verbatim(alert)),
+			display.Message("correct its configuration until this succeeds: %s", test.Line()))
+	}
+}
+
+// startsLikeAShell reports whether the program of a service would see the same if root ran its command by hand.
+func startsLikeAShell(s unitfile.Service) bool {
+	for name := range s.Variables {
+		if mayBeForConfig := !strings.Contains(s.Start, name); mayBeForConfig {
+			return false
+		}
+	}
+	isOtherProgram := func(command string) bool { return programOf(command) != programOf(s.Start) }
+	mayHoldInputs := func(mountPoint string) bool { return !strings.HasSuffix(mountPoint, "/dev/log") }
+	hasOwnFiles := slices.ContainsFunc(s.StartPre, isOtherProgram) || slices.ContainsFunc(s.MountPoints, mayHoldInputs)
+	return !hasOwnFiles && s.User == "" && s.WorkingDirectory == "" && isLiteral(s.Command())
+}
