@@ -69,5 +69,6 @@ func TestAdviceWithRealKubectl(t *testing.T) {
 	said, err = paste()
 	require.NoError(t, err, said)
 	require.Len(t, patches, 1, said)
+	require.NotContains(t, said, "data", "the Secret must not be printed")
 	require.JSONEq(t, `{"data": {"tls.crt": "//4A", "name": "a2V5"}}`, <-patches)
 }
