@@ -3,12 +3,14 @@ package engine
 import (
 	"context"
 	"maps"
+	"slices"
 )
 
 // rehearser is an action whose Apply can fail for a reason that Check does not look for, such as a missing program.
 // A run finds that out by trying, so only a plan pays for the question.
 type rehearser interface {
-	// Rehearse is called after a Check that has found changes. Its error counts only if it is a [refusal].
+	// Rehearse is called after a Check that has found changes, or whose query has failed.
+	// Its error counts only if it is a [refusal].
 	Rehearse(ctx context.Context, p Probe) error
 }
 
@@ -42,4 +44,26 @@ func (s *stepRun) pendingFiles() map[string]string {
 	}
 	maps.Copy(all, s.h.pending)
 	return all
+}
+
+// programChecker is a Machine whose Lock refuses a host that lacks a program.
+type programChecker interface {
+	// CheckPrograms returns that error, and changes nothing.
+	CheckPrograms(ctx context.Context) error
+}
+
+// rehearseLocks fails the hosts of a plan on which a run could not begin, and reports whether there is none.
+func (x *execution) rehearseLocks(ctx context.Context) bool {
+	names := slices.DeleteFunc(x.plan.machines(), x.plan.isController)
+	x.forEachHost(names, func(h *hostState) {
+		machine, ok := h.conn.(programChecker)
+		if !ok || h.dialErr != nil {
+			return
+		}
+		if err := machine.CheckPrograms(ctx); err != nil && ctx.Err() == nil {
+			h.err, h.outcome = err, OutcomeUnchanged
+			x.emit(Event{Kind: HostFinished, Host: h.name, Outcome: h.outcome, Error: err.Error()})
+		}
+	})
+	return x.failures(names) == 0
 }

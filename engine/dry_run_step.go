@@ -58,6 +58,9 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 		}
 		s.warnOfRestart(checking, action, probe, res.Changes)
 	}
+	if querier, ok := action.(Querier); ok && querier.QueryLine() != "" && err != nil {
+		err = cmp.Or(s.rehearse(checking, action, probe), err) // Its program may not exist.
+	}
 	onlyReads := s.step.spec.effect(action) == Reads
 	switch reason := s.whyPending(probe, onlyReads, res, err); {
 	case reason != "":

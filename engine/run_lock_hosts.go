@@ -200,8 +200,11 @@ func (p *Plan) mayChangeHosts() bool {
 // lock locks all hosts before the first step, and reports whether the run may start. It locks them one
 // after the other in the order of their names, so that of two runs that need the same hosts one gets them all.
 func (x *execution) lock(ctx context.Context) bool {
-	if x.plan.Run.Plan || !x.plan.mayChangeHosts() || x.halted(ctx) {
+	if !x.plan.mayChangeHosts() || x.halted(ctx) {
 		return true
+	}
+	if x.plan.Run.Plan {
+		return x.rehearseLocks(ctx)
 	}
 	hosts := x.hostsToLock(ctx)
 	holder := Holder{

@@ -23,18 +23,24 @@ var packages = map[string]string{
 // CheckFit returns the error with which a run would refuse to start on this machine, apart from the lock of
 // another run. The check starts its commands in the way that a change does, but leaves the machine as it is.
 func (h *Host) CheckFit(ctx context.Context) error {
-	const unused = "" // The script needs these arguments only to take the lock.
-	out, err := h.script(ctx, lockScript, input{}, unused, h.Path(engine.LockDir), unused, unused, unused, unused, "check", h.neededPrograms())
-	if err != nil {
-		return err
-	}
-	if err := explainUnfit(strings.TrimSpace(string(out))); err != nil {
-		return err
-	}
-	if h.mayLogStreams() { // A run writes its files through sealed commands.
+	err := h.checkUpTo(ctx, "check")
+	if err == nil && h.mayLogStreams() { // A run writes its files through sealed commands.
 		_, err = h.script(ctx, rootScript, input{isSecret: true})
 	}
 	return err
+}
+
+// CheckPrograms is the part of CheckFit that needs no root, and writes nothing. A plan calls it in place of Lock.
+func (h *Host) CheckPrograms(ctx context.Context) error { return h.checkUpTo(ctx, "programs") }
+
+// checkUpTo runs the script of the lock with a TURN that ends it early.
+func (h *Host) checkUpTo(ctx context.Context, turn string) error {
+	const unused = "" // The script needs these arguments only to take the lock.
+	out, err := h.script(ctx, lockScript, input{}, unused, h.Path(engine.LockDir), unused, unused, unused, unused, turn, h.neededPrograms())
+	if err != nil {
+		return err
+	}
+	return explainUnfit(strings.TrimSpace(string(out)))
 }
 
 // neededPrograms returns the programs that a run needs here, separated by spaces.
@@ -58,6 +64,9 @@ func explainUnfit(line string) error {
 	case kind == "missing":
 		return display.WithFix(display.Errorf("missing on the host: %s", strings.Join(programs, ", ")),
 			display.Message("install %s", packagesOf(programs)))
+	case kind == "broken":
+		return display.WithFix(display.Errorf("%s cannot start on the host", detail),
+			display.Message("'%s --version' shows why; install %s again", detail, packagesOf(programs)))
 	case kind == "busybox":
 		return display.WithFix(display.Errorf("the host has only busybox's version of %s, which lacks options that a run needs", strings.Join(programs, ", ")),
 			display.Message("install %s", packagesOf(programs)))

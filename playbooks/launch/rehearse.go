@@ -72,15 +72,16 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 	return r, errors.Join(errs...)
 }
 
-// unfitHosts returns why a run would refuse to start on the hosts that a plan has reached. A plan does not
-// find that out, because it locks no host.
+// unfitHosts returns why a run would refuse to start on the hosts that a plan has reached. A plan only
+// looks at their programs, because it locks no host.
 func (j *Job) unfitHosts(ctx context.Context, plan *engine.Report) []error {
 	if j.isCheck() {
 		return nil
 	}
 	names := slices.DeleteFunc(slices.Clone(plan.Order), func(name string) bool {
 		_, isListed := j.docs.Inventory.Hosts[name] // The controller is not.
-		return !isListed || plan.Hosts[name].Unreachable
+		lacksProgram := plan.Hosts[name].Err != nil && len(plan.Steps[name]) == 0
+		return !isListed || plan.Hosts[name].Unreachable || lacksProgram
 	})
 	errs := j.cluster.Each(ctx, names, func(_ int, m engine.Machine) error { return m.(*host.Host).CheckFit(ctx) })
 	for i, err := range errs {

@@ -129,3 +129,13 @@ exec '`+root+`/usr/bin/`+program+`' "$@"
 		}
 	}
 }
+
+func TestPlanNamesAnUnusableProgram(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 24*time.Hour, func(string) {})
+	query := hookBeforeHost(t, "{id: note, action: write-file, with: {dest: /etc/note, text: a}}, "+
+		"{id: ask, action: run-command, with: {argv: [no-such-program], read_only: true}}")
+	require.Contains(t, s.Ends(1, "plan", "-f", query, "--run-queries", "--run-dir", s.Runs), "no-such-program")
+	nodetest.Put(t, s.Dir+"/m2/usr/local/bin/flock", "#!/bin/sh\nexit 127\n", 0o755)
+	require.Contains(t, s.Ends(1, "plan"), "flock cannot start on the host")
+}

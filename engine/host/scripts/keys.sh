@@ -54,6 +54,12 @@ if [ "$how" = together ]; then
 	exit 0
 fi
 
+# Without this, an openssl that cannot start would make every key look damaged.
+why=$(openssl version 2>&1) || {
+	printf 'openssl does not work on the host: %s\n' "$why" >&2
+	exit 1
+}
+
 public() {
 	file=$1 n=$2
 	shift 2

@@ -4,7 +4,8 @@
 #	lock.sh SAY DIRECTORY WAIT PATIENCE LINE MARKED-LINE TURN PROGRAMS
 #
 # SAY is for ready.sh; times are in seconds. The script first checks that a run could work here
-# with PROGRAMS. If TURN is "check", that is all. If it is "wait", the script then waits for a line.
+# with PROGRAMS. If TURN is "check", that is all, and with "programs" it does not try the disk either.
+# If it is "wait", the script then waits for a line.
 # It first prints one of these lines:
 #
 #	unfit ...                  a run could not work here, see unfit.sh; the script ends

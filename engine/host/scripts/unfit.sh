@@ -1,8 +1,9 @@
-# shellcheck shell=sh disable=SC2154,SC2086 # lock.sh sets dir, and programs, which is a list of names
+# shellcheck shell=sh disable=SC2154,SC2086 # lock.sh sets dir, turn and programs, which is a list of names
 # Ends lock.sh with one of these lines if a run could not work on this machine:
 #
 #	unfit missing PROGRAM...    these programs are not installed
 #	unfit busybox PROGRAM...    these are busybox's versions, which lack options that runs use
+#	unfit broken PROGRAM        this program cannot start, as when a library is missing
 #	unfit unwritable REASON     no file can be written in the directory of the lock
 unfit() {
 	printf 'unfit %s\n' "$1"
@@ -29,6 +30,16 @@ for p in $programs; do
 done
 [ -z "$missing" ] || unfit "missing$missing"
 [ -z "$limited" ] || unfit "busybox$limited"
+
+# A run finds a broken program by using it, so only a check pays for starting each.
+case $turn in check | programs)
+	for p in $programs; do
+		"$p" --version >/dev/null 2>&1 </dev/null
+		[ $? -lt 126 ] || unfit "broken $p"
+	done
+	;;
+esac
+[ "$turn" != programs ] || exit 0
 
 # A file system that counts as full may have a reserve for root, which is enough to delete old backups.
 # Only an attempt to write can tell.
