@@ -25,6 +25,7 @@ type loggedStep struct {
 	uncertain    bool // Nobody saw its last Apply end, or its last Revert succeed.
 	harmless     bool // see Event.Harmless
 	reverted     bool
+	wroteFiles   bool // see resume.History
 	revertGaveUp bool // The step has failed with on_error: warn, and could not be reverted.
 
 	intent  []Change  // what it last set out to change
@@ -130,6 +131,7 @@ func (s *loggedStep) addWrittenFile(e Event) {
 		return
 	}
 	attempt.wroteFiles = true
+	s.wroteFiles = true
 	switch {
 	case e.After == Withheld: // The file has a secret now, so a rollback must not log its hash either.
 		attempt.Replaced[e.Path] = Withheld
@@ -235,6 +237,10 @@ func (op *loggedOperation) addRollbackEvent(e Event) {
 func (op *loggedOperation) restoreFiles(host, since string, complete bool) {
 	op.eventNumber++
 	for _, s := range op.host(host).steps {
+		if isHarmlessCommand := len(s.applied) == 0 && !s.reverted; isHarmlessCommand && s.wroteFiles {
+			s.UndoneAt = op.eventNumber
+			op.reopenPlay(s.play, host)
+		}
 		for i := range s.applied {
 			attempt := &s.applied[i]
 			if attempt.Run < since { // The IDs of runs sort by time.

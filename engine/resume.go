@@ -30,11 +30,13 @@ type earlierAttempts struct {
 
 // earlierStep is what the earlier attempts mean for one step on one host.
 type earlierStep struct {
-	verdict      resume.Verdict
-	applied      []Attempt // what a rollback has to revert
-	revertGaveUp bool      // Reverting that has failed, and is not tried again.
-	digest       string
-	findings     []Finding
+	verdict       resume.Verdict
+	applied       []Attempt // what a rollback has to revert
+	revertGaveUp  bool      // Reverting that has failed, and is not tried again.
+	workspace     string    // see PlannedStep
+	wasRolledBack bool      // The step has made changes, and none of them is left.
+	digest        string
+	findings      []Finding
 }
 
 func (e *earlierAttempts) step(host, id string) earlierStep {
@@ -100,11 +102,13 @@ func (e *earlierAttempts) addSteps(before *Past, play *PlannedPlay, decisions re
 			key := resume.StepKey{Host: host, Step: step.ID}
 			logged := before.stepOf(play, step, host)
 			e.steps[key] = earlierStep{
-				verdict:      decisions.Steps[key].Verdict,
-				applied:      logged.toRevert(step, host),
-				revertGaveUp: logged.revertGaveUp,
-				digest:       logged.digest,
-				findings:     logged.findings,
+				verdict:       decisions.Steps[key].Verdict,
+				applied:       logged.toRevert(step, host),
+				revertGaveUp:  logged.revertGaveUp,
+				workspace:     step.workspace,
+				wasRolledBack: logged.UndoneAt > 0 && len(logged.toRevert(step, host)) == 0,
+				digest:        logged.digest,
+				findings:      logged.findings,
 			}
 			if decisions.Steps[key].KeepsResult {
 				e.results.set(host, step.ID, logged.result(step))
@@ -163,18 +167,22 @@ func (p *Past) findingsOf(play *PlannedPlay, host string) []actionFinding {
 
 // question is a command about which the user has to say whether it has had its effect.
 type question struct {
-	step       string // HOST/STEP
-	on         string // see PlannedStep.On
-	command    string
-	undoFailed bool // Otherwise the command itself was cut off.
+	step    string // HOST/STEP
+	on      string // see PlannedStep.On
+	command string
+
+	// If neither of these is set, the command itself was cut off.
+	filesRestored bool
+	undoFailed    bool
 }
 
 func newQuestion(key resume.StepKey, logged *loggedStep) question {
 	q := question{
-		step:       key.Host + "/" + key.Step,
-		on:         logged.on,
-		command:    logged.action,
-		undoFailed: logged.status != "" || logged.UndoneAt > logged.IntentAt,
+		step:          key.Host + "/" + key.Step,
+		on:            logged.on,
+		command:       logged.action,
+		filesRestored: !logged.uncertain,
+		undoFailed:    logged.status != "" || logged.UndoneAt > logged.IntentAt,
 	}
 	if len(logged.intent) > 0 {
 		q.command = logged.intent[0].Subject
@@ -183,6 +191,10 @@ func newQuestion(key resume.StepKey, logged *loggedStep) question {
 }
 
 func (q question) String() string {
+	if q.filesRestored {
+		return display.Message("a rollback has restored the files that %s had changed, "+
+			"so it is unknown whether the step still has its effect: %s", q.step+onMachine(q.on), q.command)
+	}
 	if q.undoFailed {
 		return display.Message("the undo of %s did not succeed, so it is unknown whether the step still has its effect: %s", q.step+onMachine(q.on), q.command)
 	}

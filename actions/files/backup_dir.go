@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
@@ -36,6 +37,7 @@ type BackupDir struct {
 	workspace engine.Workspace
 	warnings  []string // The first Check finds them.
 	made      bool
+	isReused  bool     // An earlier attempt has made the copy, and was rolled back.
 	grown     []string // files that grew while they were copied
 }
 
@@ -140,7 +142,10 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		}
 	}
 	warnings = append(warnings, a.warnings...)
-	if !exists[1] {
+
+	// Only a step that is applied has the later commands watched. So it is applied again after its rollback.
+	a.isReused = exists[1] && slices.Contains(inrun.Resumed(p).RolledBack, a.workspace.Step)
+	if !exists[1] || a.isReused && !a.made {
 		return engine.Result{Outputs: out, Warnings: warnings, Changes: []engine.Change{{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
 			Why: display.Message("so that a rollback can restore it"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}}}, nil
 	}
@@ -223,6 +228,10 @@ func (a *BackupDir) removeExcluded(ctx context.Context, h engine.Host, backup st
 
 // Apply implements engine.Applier.
 func (a *BackupDir) Apply(ctx context.Context, h engine.Host) error {
+	if a.isReused {
+		a.made = true
+		return nil
+	}
 	if err := a.Rehearse(ctx, h); err != nil {
 		return err
 	}

@@ -96,6 +96,8 @@ func table() []row {
 	file := resume.Target{Subject: "flag", Path: "/run/flag"}
 	harmlessCutOff := cutOff(10)
 	harmlessCutOff.Applied = false
+	wroteFiles := changed(10)
+	wroteFiles.WroteFiles = true
 	revertedInput := step("input", change, reverted(changed(5), 30))
 	cleanUp := func(targets ...resume.Target) []resume.Step {
 		return []resume.Step{step("clean_up", change, changed(60, targets...))}
@@ -137,6 +139,16 @@ func table() []row {
 			[]example{
 				{"it reads nothing", thenMore(revertedInput, step("it", command, changed(10))), nil, resume.Skip},
 				{"it reads that step", thenMore(revertedInput, step("it", reading("input", command), changed(10))), nil, resume.Rerun},
+			},
+		},
+		{
+			"A command has no `undo`, but a rollback has restored files that it had changed.",
+			"[You decide](#what-only-you-can-decide), because it may have other effects too. " +
+				"If it is safe to repeat, it runs again.",
+			[]example{
+				{"restored", thenMore(revertedInput, step("it", command, wroteFiles)), nil, resume.AskUser},
+				{"with creates", thenMore(revertedInput, step("it", withCreates, wroteFiles)), nil, resume.Rerun},
+				{"not restored", thenMore(step("it", command, wroteFiles)), nil, resume.Skip},
 			},
 		},
 		{

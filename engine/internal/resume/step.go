@@ -70,6 +70,10 @@ type History struct {
 	Reverted  bool
 	Postponed bool
 
+	// WroteFiles is set if the step has changed files that a rollback restores. Those of a command are restored
+	// with the earlier step that has written or backed them up.
+	WroteFiles bool
+
 	// OutputMissing is set if an expression reads an output of the step that the log does not have.
 	OutputMissing bool
 	// FinallyNeedsOutput is set if such an expression is in finally.

@@ -111,3 +111,7 @@ func withAnswer(verdict Verdict, s Step, a answer) (_ Verdict, accepted bool) {
 
 // needsAnswer reports whether only the user can find out if a step has had its effect.
 func needsAnswer(s Step) bool { return s.Uncertain && s.Applied && s.ActsEachTime }
+
+// isPartlyUndone reports whether a rollback has restored the files of a command that has no undo. To skip the command
+// would lose its work on those files, and to run it again would repeat whatever else it does.
+func isPartlyUndone(s Step) bool { return s.IsCommand && s.Applied && s.outdated && s.WroteFiles }

@@ -73,3 +73,20 @@ func ChecksStartOf(p engine.Probe, process string) bool {
 	run, ok := p.(interface{ ChecksStartOf(string) bool })
 	return ok && run.ChecksStartOf(process)
 }
+
+// Past is what the attempts that a run resumes have done on a host. It names steps as engine.Workspace does.
+type Past struct {
+	Operation  string   // the ID of the first attempt
+	Done       []string // These steps do not run again.
+	RolledBack []string
+}
+
+// Resumed returns the past of a resumed run. It is zero for a new one.
+func Resumed(p engine.Probe) (past Past) {
+	if run, ok := p.(interface {
+		Resumed() (string, []string, []string)
+	}); ok {
+		past.Operation, past.Done, past.RolledBack = run.Resumed()
+	}
+	return past
+}
