@@ -24,6 +24,7 @@ if [ "$old" != - ] && [ ! -e "$kept" ]; then
 	flush "$kept.certbook-new"
 	mv -T -- "$kept.certbook-new" "$kept"
 fi
-printf '%s\t%s\t%s\t%s\t%s\n' "$(date +%s%N)" "$old" "$new" "$user" "$name" >>"$save/.certbook-files"
+next_order "$save"
+printf '%s\t%s\t%s\t%s\t%s\norder %s\n' "$now" "$old" "$new" "$user" "$name" "$order" >>"$save/.certbook-files"
 [ "$new" = - ] || printf 'now %s\n' "$new_mode" >>"$save/.certbook-files"
 flush "$save/.certbook-files"

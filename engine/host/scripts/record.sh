@@ -1,5 +1,6 @@
 # shellcheck shell=sh disable=SC2034 # the scripts that include this one read its variables
 # Has the functions with which write.sh, remove.sh and keep.sh add to a list of replaced files.
+. ../../script/scripts/next-order.sh
 
 # Creates the directory of a step, and marks that of its run, so that later runs clean it up.
 make_record() {

@@ -15,7 +15,8 @@ if [ -n "$2" ]; then
 	old_details "$(stat -c "$attributes" -- "$1")"
 	[ -e "$2" ] || [ -L "$2" ] || copy_entry "$1" "$2"
 	if [ -L "$1" ]; then sum='link'; else sum=$(sha256sum <"$1"); fi
-	printf '%s\t%s\t-\t%s\nat %s\n%s' "$(date +%s%N)" "${sum%% *}" "$4" "$real" "$details" >>"$3"
+	next_order "${3%/*}"
+	printf '%s\t%s\t-\t%s\nat %s\norder %s\n%s' "$now" "${sum%% *}" "$4" "$real" "$order" "$details" >>"$3"
 	flush "$2" "$3"
 fi
 rm -f -- "$1"

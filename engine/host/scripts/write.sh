@@ -212,7 +212,9 @@ fi
 flush $tmps
 
 if [ -n "$save" ]; then
-	now=$(date +%s%N) list=
+	make_record "$save"
+	next_order "$save"
+	list=
 	if [ -n "$hash" ]; then # of the only file, checked above
 		sums=$hash$nl$([ -z "$olds" ] || sha256sum -- $olds)$nl
 	else
@@ -239,9 +241,9 @@ if [ -n "$save" ]; then
 		fi
 		real_path "${1%/*/*}/${1##*/}"
 		list=$list$now$tab$sum$tab${entry%% *}$tab$2${nl}"at "$real$nl$details${entry#* }$nl
+		list=$list"order $order"$nl
 		shift 3
 	done
-	make_record "$save"
 	printf %s "$list" >>"$save/.certbook-files"
 	flush "$save/.certbook-files" "$save"
 fi

@@ -2,6 +2,7 @@ package record
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -17,6 +18,7 @@ import (
 // with the line that engine.Replaced describes. These lines may follow it; releases up to 0.8.0 have written none:
 //
 //	at PATH               the path without symbolic links
+//	order NUMBER          greater than that of all earlier changes on the host, even if its clock was set back
 //	was MODE UID:GID      the old attributes
 //	now MODE UID:GID      the new attributes
 //	inode NUMBER LINKS    the old inode and the count of its names
@@ -29,6 +31,7 @@ import (
 // Change is one change of an entry.
 type Change struct {
 	Time     time.Time // Files that were replaced together have the same time.
+	Order    int64     // Releases up to 0.9.0 have recorded none, so it is the time in nanoseconds for them.
 	Dir      string    // the directory whose list has the change
 	Name     string    // the path as the step has named it
 	Path     string    // the path without symbolic links; "" if the list does not have it
@@ -86,7 +89,7 @@ func readLists(ctx context.Context, p engine.Probe, dirs []string) ([]Change, er
 		}
 		changes = append(changes, parseList(path.Dir(list.Path), data)...)
 	}
-	slices.SortStableFunc(changes, func(a, b Change) int { return a.Time.Compare(b.Time) })
+	slices.SortStableFunc(changes, byOrder)
 	isKnown := map[string]bool{}
 	for i, c := range changes {
 		nameInRun := path.Dir(c.Dir) + c.Name
@@ -95,6 +98,8 @@ func readLists(ctx context.Context, p engine.Probe, dirs []string) ([]Change, er
 	}
 	return changes, nil
 }
+
+func byOrder(a, b Change) int { return cmp.Compare(a.Order, b.Order) }
 
 // wholeContent returns the content of a file without secrets, even if it is large or has a path that looks like a secret.
 func wholeContent(ctx context.Context, p engine.Probe, f engine.File) ([]byte, error) {
@@ -110,7 +115,10 @@ func parseList(dir string, data []byte) (changes []Change) {
 	for line := range bytes.Lines(data) {
 		if first := engine.ParseReplaced(line); len(first) == 1 {
 			r := first[0]
-			changes = append(changes, Change{Time: r.Time, Dir: dir, Name: r.Path, User: r.User, Old: ParseWord(r.Old), New: ParseWord(r.New)})
+			changes = append(changes, Change{
+				Time: r.Time, Order: r.Time.UnixNano(), Dir: dir,
+				Name: r.Path, User: r.User, Old: ParseWord(r.Old), New: ParseWord(r.New),
+			})
 		} else if text, isComplete := strings.CutSuffix(string(line), "\n"); isComplete && len(changes) > 0 {
 			changes[len(changes)-1].addDetail(text)
 		}
@@ -126,6 +134,8 @@ func (c *Change) addDetail(line string) {
 	switch key {
 	case "at":
 		c.Path = path.Join("/", value)
+	case "order":
+		_, _ = fmt.Sscan(value, &c.Order) // With a damaged line, the time counts.
 	case "was":
 		c.Old.Mode, c.Old.Owner, _ = strings.Cut(value, " ")
 	case "now":

@@ -192,3 +192,14 @@ func TestHostsThatFetchToOnePath(t *testing.T) {
 		require.Equal(t, "mine", nodetest.Text(t, name))
 	}
 }
+
+func TestTheClockMayStepBack(t *testing.T) {
+	s := newSite(t, "/srv/file")
+	write := s.write("/srv/file")
+	for _, second := range []string{"1600000000", "1500000000"} {
+		nodetest.Program(t, s.at, "date", `[ "$1" = +%s%N ] || exec "$real" "$@"; echo `+second+"000000000")
+		s.command(func() { s.put("/srv/file", second) })
+	}
+	require.NoError(t, write.Revert(t.Context(), s.host))
+	s.has("/srv/file", "old")
+}

@@ -3,19 +3,22 @@
 #
 #	append.sh DIRECTORY NAME
 #
-# Each line that begins with a tab gets a time of its own in front of that.
+# Each line that begins with a tab gets a time of its own in front of that, and is followed by its order.
 set -eu
 . ../../../../../engine/script/scripts/flush.sh
+. ../../../../../engine/script/scripts/next-order.sh
 umask 077
 mkdir -p -- "$1"
 : >"${1%/*}/.certbook-backup"
-now=$(date +%s%N) tab=$(printf '\t')
+next_order "$1"
+tab=$(printf '\t')
 while IFS= read -r line; do
-	case $line in "$tab"*)
+	case $line in
+	"$tab"*)
 		now=$((now + 1))
-		line=$now$line
+		printf '%s\norder %s\n' "$now$line" "$order"
 		;;
+	*) printf '%s\n' "$line" ;;
 	esac
-	printf '%s\n' "$line"
 done >>"$1/$2"
 flush "$1/$2" "$1"
