@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -110,9 +111,8 @@ func (a *GenKubeconfig) moveLink(ctx context.Context, h engine.Host, link, targe
 	if err := a.files.Include(ctx, h, link); err != nil {
 		return err
 	}
-	saved := path.Join(a.workspace.Replaced(), link)
-	list := path.Join(a.workspace.Replaced(), engine.ReplacedList)
-	if _, err := h.Exec(ctx, engine.Script("save the link "+link, saveLinkScript, h.Path(link), h.Path(saved), h.Path(list), link)); err != nil {
+	moved := record.Entry{Kind: record.Link, Content: path.Base(target)}
+	if err := record.Announce(ctx, h, a.workspace.Replaced(), moved, link); err != nil {
 		return err
 	}
 	_, err := h.Exec(ctx, engine.Script("move the link "+link, linkScript, path.Base(target), h.Path(link)))

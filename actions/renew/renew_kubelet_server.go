@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
@@ -202,16 +203,20 @@ func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	a.files.Dir = a.workspace.Replaced()
+	var files []string
 	if pair.mustBeRemoved() {
-		if err := a.files.Retire(ctx, h, pair.found.Path, pair.found.KeyPath); err != nil {
+		files = []string{pair.found.Path, pair.found.KeyPath}
+	}
+	if a.OnlyRemove {
+		a.applied, a.removed = true, files
+		return a.files.Discard(ctx, h, files...)
+	}
+	if len(files) > 0 {
+		if err := a.files.Retire(ctx, h, files...); err != nil {
 			return err
 		}
 	}
-	if a.OnlyRemove {
-		a.applied, a.removed = true, []string{pair.found.Path, pair.found.KeyPath}
-		return nil
-	}
-	err = a.restart(ctx, h)
+	err = a.regenerate(ctx, h, files)
 	a.applied = err == nil
 	if err == nil || ctx.Err() != nil {
 		return err
@@ -222,6 +227,16 @@ func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 		return errors.Join(a.failure, fmt.Errorf("with the old certificate: %w", err))
 	}
 	return nil
+}
+
+// regenerate restarts the kubelet, and records what it has put in the place of the retired files.
+func (a *RenewKubeletServer) regenerate(ctx context.Context, h engine.Host, retired []string) error {
+	if err := a.restart(ctx, h); err != nil {
+		// Anybody may have made what is there now. A rollback keeps a copy of it, even if this cannot be recorded.
+		_ = record.Settle(ctx, h, a.files.Dir, a.workspace.Step, retired...)
+		return err
+	}
+	return record.Settle(ctx, h, a.files.Dir, "", retired...)
 }
 
 // restart restarts the kubelet and waits until it serves the certificate on disk.

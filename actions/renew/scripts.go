@@ -12,6 +12,5 @@ var scripts embed.FS
 // The comment at the top of each script says what it does, and with which arguments.
 var (
 	immutableScript = script.Read(scripts, "immutable.sh")
-	saveLinkScript  = script.Read(scripts, "keep-link.sh")
 	linkScript      = script.Read(scripts, "link.sh")
 )

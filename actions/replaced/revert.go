@@ -17,11 +17,13 @@ import (
 // all entries with the record.
 //
 // The last argument has no effect: a file that stays in a home directory is always reported.
+//
+// Deprecated: use [RestoreStepIf].
 func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt, _ bool) error {
 	return RestoreStepIf(ctx, h, earlier, func([]File) error { return nil })
 }
 
-// RestoreStepIf is [RestoreStep] with a last check of the files that it is about to restore for one user.
+// RestoreStepIf is RestoreStep with a last check of the files that it is about to restore for one user.
 // If allowed returns an error, none of them is restored.
 func RestoreStepIf(ctx context.Context, h engine.Host, earlier engine.Attempt, allowed func([]File) error) error {
 	dir := earlier.Workspace.Replaced()
@@ -110,13 +112,14 @@ func (r reversal) restore(ctx context.Context, user string, histories []record.H
 	if err := r.allowed(files); err != nil {
 		return err
 	}
-	if err := record.KeepPresent(ctx, r.host, r.dir+undone, histories); err != nil {
+	keptIn, err := record.KeepPresent(ctx, r.host, r.dir+undone, record.Foreign(histories))
+	if err != nil {
 		return err
 	}
-	engine.Warn(ctx, record.Overwrites(histories, r.dir+undone)...)
+	engine.Warn(ctx, record.Overwrites(histories, keptIn)...)
 	errs := []error{record.Restore(ctx, r.host, user, "", histories)}
 
-	histories, err := record.Histories(ctx, r.host, changes)
+	histories, err = record.Histories(ctx, r.host, changes)
 	for _, h := range histories {
 		if !h.IsRestored() {
 			errs = append(errs, display.Errorf("%s is not restored; %s", h.Name, h.Base.WhereOldIs()))

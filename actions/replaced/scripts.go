@@ -11,7 +11,6 @@ var scripts embed.FS
 
 // The comment at the top of each script says what it does, and with which arguments.
 var (
-	retireScript    = script.Read(scripts, "retire.sh")
 	prepareScript   = script.Read(scripts, "prepare.sh")
 	pruneKeptScript = script.Read(scripts, "prune-kept.sh")
 )

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/node"
@@ -55,6 +54,8 @@ func (s *Stash) Write(ctx context.Context, h engine.Host, dst string, data []byt
 }
 
 // Upload is Write with data that need not fit into memory.
+//
+// Deprecated: call Include, and then engine.Host.Upload with Dir as the option Save.
 func (s *Stash) Upload(ctx context.Context, h engine.Host, dst string, data engine.Data, opt engine.FileOptions) error {
 	if err := s.note(ctx, h, dst); err != nil {
 		return err
@@ -73,16 +74,12 @@ func (s *Stash) Retire(ctx context.Context, h engine.Host, files ...string) erro
 	if err := s.note(ctx, h, files...); err != nil {
 		return err
 	}
-	for _, f := range s.New { // Their owner is about to create them, without a record.
-		delete(s.was, f)
-	}
-	argv, remove := []string{h.Path(path.Join(s.Dir, engine.ReplacedList))}, []string{"rm", "-f", "--"}
-	for _, f := range s.paths {
-		argv = append(argv, h.Path(f), h.Path(path.Join(s.Dir, f)), f)
-		remove = append(remove, h.Path(f))
-	}
-	if _, err := h.Exec(ctx, engine.Script("save "+strings.Join(s.paths, ", "), retireScript, argv...)); err != nil {
+	if err := record.Announce(ctx, h, s.Dir, record.Entry{Kind: record.Anything}, files...); err != nil {
 		return err
+	}
+	remove := []string{"rm", "-f", "--"}
+	for _, f := range files {
+		remove = append(remove, h.Path(f))
 	}
 	_, err := h.Exec(ctx, engine.Command{Argv: remove})
 	return err
@@ -164,7 +161,7 @@ func (s *Stash) Revert(ctx context.Context, h engine.Host) error {
 // revertUnrecorded deals with a file that the record lacks. Usually the step has failed before it could write that file.
 func (s *Stash) revertUnrecorded(ctx context.Context, h engine.Host, name string) error {
 	was, isNoted := s.was[name]
-	if !isNoted { // The file is in New, and the caller has had it created.
+	if !isNoted { // Another program has added the file to New, and has had it created. No action does that.
 		return h.ActAs(s.User).Remove(ctx, name, "")
 	}
 	files, err := record.ReadFiles(ctx, h.ActAs(s.User), []string{name})

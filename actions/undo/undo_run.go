@@ -205,7 +205,7 @@ func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []replaced.Fi
 			changed = append(changed, f)
 		}
 		restored = append(restored, f.Path)
-		if record.ParseWord(f.Old).Kind == record.File && f.New != replaced.Regenerated {
+		if record.ParseWord(f.Old).Kind == record.File && !f.History.Base.IsRegenerated {
 			saved = append(saved, f.Saved)
 		}
 	}

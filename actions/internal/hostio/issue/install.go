@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"certbook/actions/internal/hostio/credentials"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -89,12 +90,23 @@ func (f *Files) Remove(ctx context.Context, h engine.Host, file string) error {
 	return h.Remove(ctx, file, f.Dir)
 }
 
-// Retire moves files aside, so that the program that owns them generates new ones.
+// Retire moves files aside, so that the program that owns them generates new ones. The step must then call record.Settle.
 func (f *Files) Retire(ctx context.Context, h engine.Host, files ...string) error {
 	if err := f.check(ctx, h, removals(files)...); err != nil {
 		return err
 	}
 	return f.saving().Retire(ctx, h, files...)
+}
+
+// Discard removes damaged files. It saves them, but no rollback brings them back.
+func (f *Files) Discard(ctx context.Context, h engine.Host, files ...string) error {
+	if err := f.saving().Prepare(ctx, h); err != nil {
+		return err
+	}
+	if err := record.SetAside(ctx, h, f.Dir, files...); err != nil {
+		return err
+	}
+	return Destroy(ctx, h, files...)
 }
 
 // Include makes Revert undo a file that the step is about to change and to record in another way.

@@ -5,7 +5,7 @@
 // record in one of three ways:
 //
 //   - A host records each file that it writes or removes with engine.FileOptions.Save.
-//   - [Put] and [MakeDirectory] record links and directories.
+//   - [Put], [MakeDirectory] and [Announce] record links, directories, and files that their owner makes again.
 //   - [Watch] records what has changed while a command ran.
 //
 // [Undo] decides, without I/O, how far the changes of one path can be taken back. [Controller] keeps the same record for

@@ -15,7 +15,8 @@ const (
 	Directory Kind = "d"
 	Link      Kind = "l"
 
-	// Anything stands for a file that was moved away, so that the program that owns it makes a new one.
+	// Anything stands for an entry that another program was about to make when the step was cut off. Releases up to
+	// 0.9.0 have also left it in the record of a step that has ended.
 	Anything Kind = "*"
 )
 

@@ -43,6 +43,9 @@ type Change struct {
 	// then has the old hash too.
 	IsFirstWrite bool
 
+	// IsRegenerated is set if the step has removed the file, so that the program that owns it makes a new one.
+	IsRegenerated bool
+
 	During string // the command during which [Watch] has noticed the change; "" if an action has made it
 	Backup string // the backup that has guarded the entry during that command, if any
 	Busy   bool   // The entry was in use then, so only the backup has an old version.
@@ -123,7 +126,7 @@ func parseList(dir string, data []byte) (changes []Change) {
 			changes[len(changes)-1].addDetail(text)
 		}
 	}
-	return changes
+	return settled(changes)
 }
 
 func (c *Change) addDetail(line string) {

@@ -1,9 +1,11 @@
 package record
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 
@@ -53,18 +55,41 @@ func relink(ctx context.Context, h engine.Host, histories []History) error {
 
 // MayBeForeign reports whether the present entry may be the work of somebody else, so that a rollback has to keep a copy
 // if it overwrites the entry. Nobody can tell a command's changes from those that others have made while it ran.
-func (h History) MayBeForeign() bool { return h.Conflict || h.Command() != "" }
+func (h History) MayBeForeign() bool { return h.Conflict || h.Command() != "" || h.endsUnknown() }
 
-// KeepPresent saves the entries that may be foreign in a directory, before they are restored.
-func KeepPresent(ctx context.Context, h engine.Host, dir string, histories []History) error {
+// endsUnknown reports whether something is at the path, and the record does not say what the run has left there.
+func (h History) endsUnknown() bool {
+	return h.Now.Kind != Absent && len(h.Changes) > 0 && h.Changes[len(h.Changes)-1].New.Kind == Anything
+}
+
+// KeepPresent saves entries before they are restored, and records that they will be. It returns the directory of the
+// copies. That is dir, with a number after it if an earlier rollback has used dir.
+func KeepPresent(ctx context.Context, h engine.Host, dir string, histories []History) (keptIn string, err error) {
+	if len(histories) == 0 {
+		return dir, nil
+	}
+	used, err := h.ReadFiles(ctx, Pattern(dir)+"*/")
+	if err != nil {
+		return "", err
+	}
+	if len(used) > 0 {
+		dir += "-" + strconv.Itoa(len(used)+1)
+	}
 	var drafts []draft
 	for _, history := range histories {
-		if history.MayBeForeign() {
-			change := Change{Name: history.Name, Path: history.Now.Path, Old: history.Now.Entry, New: history.Want}
-			drafts = append(drafts, draft{Change: change, original: history.Now.Path})
-		}
+		drafts = append(drafts, draft{Change: history.restoration(), original: history.Now.Path})
 	}
-	return add(ctx, h, dir, drafts)
+	return dir, add(ctx, h, dir, drafts)
+}
+
+// restoration returns the change that a rollback makes.
+func (h History) restoration() Change {
+	return Change{Name: h.Name, Path: h.Now.Path, User: h.Base.User, Old: h.Now.Entry, New: h.Want}
+}
+
+// Foreign returns the histories whose present entries may be the work of somebody else.
+func Foreign(histories []History) []History {
+	return slices.DeleteFunc(slices.Clone(histories), func(h History) bool { return !h.MayBeForeign() })
 }
 
 // Overwrites returns warnings that name the entries that may be foreign. dir is where their copies are kept.
@@ -75,7 +100,8 @@ func Overwrites(histories []History, dir string) (warnings []string) {
 		if h.Conflict {
 			forced = append(forced, h.label())
 		} else if h.MayBeForeign() && !h.IsRestored() {
-			byCommand[h.Command()] = append(byCommand[h.Command()], h.Name)
+			step := cmp.Or(h.Command(), path.Base(h.Base.Dir))
+			byCommand[step] = append(byCommand[step], h.Name)
 		}
 	}
 	if len(forced) > 0 {

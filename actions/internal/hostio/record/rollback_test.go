@@ -203,3 +203,31 @@ func TestTheClockMayStepBack(t *testing.T) {
 	require.NoError(t, write.Revert(t.Context(), s.host))
 	s.has("/srv/file", "old")
 }
+
+func TestNoFileInThePlaceOfARetiredOneIsLost(t *testing.T) {
+	for _, hasEnded := range []bool{true, false} {
+		s := newSite(t, "/pki/key")
+		stash := replaced.Stash{Dir: "/stash"}
+		require.NoError(t, stash.Retire(t.Context(), s.host, "/pki/key", "/pki/missing"))
+		s.put("/pki/key", "regenerated")
+		s.put("/pki/missing", "regenerated")
+		if hasEnded {
+			require.NoError(t, record.Settle(t.Context(), s.host, stash.Dir, "", "/pki/key", "/pki/missing"))
+		}
+		s.put("/pki/key", "theirs")
+
+		err := stash.Revert(t.Context(), s.host)
+		require.NoFileExists(t, s.at("/pki/missing"))
+		if hasEnded {
+			require.ErrorContains(t, err, "/pki/key, because somebody else has changed it")
+			s.has("/pki/key", "theirs")
+			continue
+		}
+		require.NoError(t, err)
+		s.put("/pki/key", "theirs again")
+		require.NoError(t, stash.Revert(t.Context(), s.host))
+		s.has("/pki/key", "old")
+		s.has("/stash.undone/pki/key", "theirs")
+		s.has("/stash.undone-2/pki/key", "theirs again")
+	}
+}
