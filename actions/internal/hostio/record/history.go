@@ -22,6 +22,10 @@ type History struct {
 
 	Conflict      bool // Somebody else has changed the entry since the last change.
 	EditedBetween bool // Somebody else has changed the entry between two changes, and Want is their version.
+
+	// Holds is the path of a file that the backup leaves out, and that a command may have moved here. Want is then what
+	// that command has left.
+	Holds string
 }
 
 // Histories groups changes by their entries, and compares each with the host. The changes must be those of one user.
@@ -32,6 +36,9 @@ func Histories(ctx context.Context, p engine.Probe, changes []Change) ([]History
 	asUser := p.LookAs(changes[0].User)
 	now, err := readPresent(ctx, asUser, changes)
 	if err != nil {
+		return nil, err
+	}
+	if changes, err = withoutReturned(ctx, p, changes); err != nil {
 		return nil, err
 	}
 	var copies []string
@@ -77,13 +84,24 @@ func (c Change) completedFrom(saved Entry) Change {
 }
 
 func (h *History) decide() {
-	want, left := Undo(h.Changes, h.Now.Entry)
-	if left == len(h.Changes) {
+	final := 0 // So many changes must not be undone.
+	for i, c := range h.Changes {
+		if c.Holds.Path != "" {
+			final, h.Holds = i+1, c.Holds.Path
+		}
+	}
+	if final == len(h.Changes) {
+		h.Want, h.Base = h.Now.Entry, h.Changes[0]
+		return
+	}
+	changes := h.Changes[final:]
+	want, left := Undo(changes, h.Now.Entry)
+	if left == len(changes) {
 		h.Conflict = true
-		want, left = h.Changes[0].Old, 0
+		want, left = changes[0].Old, 0
 	}
 	h.Want = want
-	h.Base = h.Changes[left]
+	h.Base = changes[left]
 	h.Source = h.Base.Copy()
 	h.EditedBetween = left > 0
 }

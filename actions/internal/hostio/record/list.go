@@ -27,6 +27,7 @@ import (
 //	during "STEP"         the command during which the change was noticed
 //	backup "PATH"         the backup that has guarded the entry during that command
 //	busy yes              the entry was in use, so it was not copied
+//	holds "INODE PATH"    the new entry may be all that is left of a file that the backup leaves out, see Departure
 
 // Change is one change of an entry.
 type Change struct {
@@ -49,6 +50,9 @@ type Change struct {
 	During string // the command during which [Watch] has noticed the change; "" if an action has made it
 	Backup string // the backup that has guarded the entry during that command, if any
 	Busy   bool   // The entry was in use then, so only the backup has an old version.
+
+	// Holds is set if the new entry may be all that is left of a file that the backup leaves out.
+	Holds Departure
 }
 
 // Copy returns the path at which the old entry is saved.
@@ -153,6 +157,8 @@ func (c *Change) addDetail(line string) {
 		c.During = value
 	case "backup":
 		c.Backup = value
+	case "holds":
+		c.Holds.Successor, c.Holds.Path, _ = strings.Cut(value, " ")
 	case "busy":
 		c.Busy = true
 	}
@@ -179,6 +185,7 @@ func (c Change) lines() string {
 	add(c.During != "", "during", strconv.Quote(c.During))
 	add(c.Backup != "", "backup", strconv.Quote(c.Backup))
 	add(c.Busy, "busy", "yes")
+	add(c.Holds.Path != "", "holds", strconv.Quote(c.Holds.Successor+" "+c.Holds.Path))
 	return text
 }
 

@@ -30,6 +30,7 @@ func NewReview(ctx context.Context, p engine.Probe, histories []History, objecti
 	r := &Review{stays: map[string]bool{}, left: map[reason][]string{}}
 	for _, h := range histories {
 		r.noteEditsOfOthers(h)
+		r.noteHolder(h)
 		if !h.IsRestored() {
 			r.pending = append(r.pending, h)
 		}
@@ -110,6 +111,18 @@ func (r *Review) noteEditsOfOthers(h History) {
 	case keepsAttributes && !h.IsRestored():
 		r.Warnings = append(r.Warnings, display.Message("somebody else has changed the mode or the owner of %s, and the rollback keeps that", h.label()))
 	}
+}
+
+// noteHolder tells of an entry that may be all that is left of another file.
+func (r *Review) noteHolder(h History) {
+	if h.Holds == "" || h.Want.Kind == Absent {
+		return
+	}
+	r.Findings = append(r.Findings, engine.Finding{
+		What: display.Message("the rollback leaves %s, because it may be all that is left of %s, which is not in the backup",
+			h.label(), h.Holds),
+		Cure: display.Message("put %s back, and repeat the rollback", h.Holds),
+	})
 }
 
 func (h History) wasBusy() bool {

@@ -2,6 +2,7 @@ package record_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -47,10 +48,10 @@ func (s *site) apply(w engine.Workspace, action engine.Applier) engine.Result {
 	return res
 }
 
-func (s *site) backUp(dir string) (*files.BackupDir, engine.Result) {
+func (s *site) backUp(dir string, leaveOut ...string) (*files.BackupDir, engine.Result) {
 	w := engine.Workspace{Run: "run", Step: "backup"}
 	a := files.BackupDirSpec().New(w).(*files.BackupDir)
-	a.Src, a.Dest, a.Run = dir, "/backups", "run"
+	a.Src, a.Dest, a.Run, a.LeaveOut = dir, "/backups", "run", leaveOut
 	return a, s.apply(w, a)
 }
 
@@ -65,6 +66,15 @@ func (s *site) write(name string) *files.WriteFile {
 func (s *site) command(do func()) {
 	_, err := record.Watch(s.t.Context(), s.host, "command", s.steps, do)
 	require.NoError(s.t, err)
+}
+
+// shell runs a script in /srv, and returns its output.
+func (s *site) shell(script string) string {
+	cmd := exec.Command("sh", "-ec", script)
+	cmd.Dir = s.at("/srv")
+	out, err := cmd.CombinedOutput()
+	require.NoError(s.t, err, "%s", out)
+	return string(out)
 }
 
 func (s *site) keepOpen(name string) {
@@ -229,5 +239,33 @@ func TestNoFileInThePlaceOfARetiredOneIsLost(t *testing.T) {
 		s.has("/pki/key", "old")
 		s.has("/stash.undone/pki/key", "theirs")
 		s.has("/stash.undone-2/pki/key", "theirs again")
+	}
+}
+
+func TestAFileThatIsLeftOutIsNotLost(t *testing.T) {
+	for stays, commands := range map[string][]string{
+		"/srv/renamed":   {"mv ca.key renamed"},
+		"/srv/other":     {"mv ca.key other"},
+		"/srv/copied":    {"cp ca.key copied; rm ca.key"},
+		"/srv/former":    {"mv ca.key former; echo new >ca.key"},
+		"/srv/first":     {"mv ca.key first", "mv first second"},
+		"/srv/moved/key": {"mv tmp moved"},
+		"/srv/ca.key":    {"mv ca.key away", "mv away ca.key"},
+	} {
+		s := newSite(t, "/srv/other")
+		s.put("/srv/ca.key", "key")
+		s.put("/srv/tmp/key", "key")
+		backup, _ := s.backUp("/srv", "**/ca.key", "tmp")
+		for _, script := range commands {
+			s.command(func() { s.shell(script) })
+		}
+		err := backup.Revert(t.Context(), s.host)
+		s.has(stays, "key")
+		if stays == "/srv/ca.key" {
+			require.NoError(t, err)
+			require.NoFileExists(t, s.at("/srv/away"))
+		} else {
+			require.ErrorContains(t, err, stays+", because it may be all that is left of /srv/")
+		}
 	}
 }

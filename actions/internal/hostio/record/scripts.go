@@ -16,6 +16,7 @@ var (
 	endWatchScript  = script.Read(scripts, "end-watch.sh")
 	entriesScript   = script.Read(scripts, "entries.sh")
 	inodesScript    = script.Read(scripts, "inodes.sh")
+	leftOutScript   = script.Read(scripts, "left-out.sh")
 	mkdirScript     = script.Read(scripts, "make-directory.sh")
 	openFilesScript = script.Read(scripts, "open-files.sh")
 	putScript       = script.Read(scripts, "put.sh")

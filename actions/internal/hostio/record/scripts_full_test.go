@@ -9,5 +9,6 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestOnlyTheTimeOfACommandCounts, TestFilesInUseStay, TestHardLinksAndDirectories)
+	hosttest.EachShell(t, TestOnlyTheTimeOfACommandCounts, TestFilesInUseStay, TestHardLinksAndDirectories,
+		TestAFileThatIsLeftOutIsNotLost)
 }

@@ -94,6 +94,13 @@ func (w *watch) begin(ctx context.Context, earlier []engine.Attempt) error {
 		if g.backup == nil {
 			continue
 		}
+		leftOut, err := g.backup.readLeftOut(ctx, w.host)
+		if err != nil {
+			return err
+		}
+		maps.DeleteFunc(leftOut, func(name, _ string) bool { return w.guardOf(name) != nil })
+		g.backup.LeftOut = leftOut
+
 		own := maps.Clone(w.before)
 		maps.DeleteFunc(own, func(name string, _ Found) bool { return w.guardOf(name) != g })
 		if err := g.backup.saveNewer(ctx, w.host, w.command, g.dir+watching+w.id, own); err != nil {
@@ -149,10 +156,15 @@ func (w *watch) finish(ctx context.Context) (changed []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	holders, err := w.findHolders(ctx, differing)
+	if err != nil {
+		return nil, err
+	}
 	drafts := map[*guard][]draft{}
 	for _, after := range differing {
 		before, g := w.before[after.Path], w.guardOf(after.Path)
 		d := draft{Change: Change{Name: after.Path, Path: after.Path, Old: before.Entry, New: after.Entry, Inode: before.Inode, During: w.command}}
+		d.Holds = holders[after.Path]
 		if g.backup != nil {
 			g.backup.findOriginal(&d, uses[after.Path])
 		}
@@ -168,6 +180,22 @@ func (w *watch) finish(ctx context.Context) (changed []string, err error) {
 		}
 	}
 	return changed, nil
+}
+
+// findHolders is [watchedBackup.findHolders] for all backups.
+func (w *watch) findHolders(ctx context.Context, differing []Found) (map[string]Departure, error) {
+	all := map[string]Departure{}
+	for _, g := range w.guards {
+		if g.backup == nil {
+			continue
+		}
+		holders, err := g.backup.findHolders(ctx, w.host, w.before, differing)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, holders)
+	}
+	return all, nil
 }
 
 // recipientOf returns the step whose record gets a change. That is its guard, unless a later step needs the change undone

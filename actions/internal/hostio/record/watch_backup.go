@@ -19,7 +19,9 @@ type Backup struct {
 	Copy     string   `json:"copy"`
 	LeaveOut []string `json:"leave_out,omitempty"` // see Tree
 
-	Command string `json:"command,omitempty"` // It is only set in the directory of a watch.
+	// These are only set in the directory of a watch.
+	Command string            `json:"command,omitempty"`
+	LeftOut map[string]string `json:"left_out,omitempty"` // by real path: the inodes of the files that are left out
 }
 
 // DescriptionOf returns the path of the file that describes a backup.

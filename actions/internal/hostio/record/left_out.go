@@ -1,0 +1,87 @@
+package record
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"certbook/engine"
+)
+
+// No rollback can restore a file that the backup leaves out, such as the key of a CA. If a command renames or packs
+// such a file, the result looks like a new file of that command. A rollback must not remove it.
+
+// Departure says that a file which the backup leaves out has gone from its path during a command.
+type Departure struct {
+	Path      string
+	Successor string // the inode that was at the path afterwards; "" if there was none
+}
+
+// readLeftOut returns the inodes of the files that the backup leaves out, by their real paths.
+func (b *watchedBackup) readLeftOut(ctx context.Context, p engine.Probe) (map[string]string, error) {
+	inodes := map[string]string{}
+	if len(b.LeaveOut) == 0 {
+		return inodes, nil
+	}
+	args := []string{p.Path(b.root), "-false"}
+	for _, name := range b.LeaveOut {
+		if base, isEverywhere := strings.CutPrefix(name, Everywhere); isEverywhere {
+			args = append(args, "-o", "-name", base)
+		} else {
+			args = append(args, "-o", "-path", "./"+name, "-o", "-path", "./"+name+"/*")
+		}
+	}
+	out, err := p.Query(ctx, engine.Script("list the files that are left out", leftOutScript, args...))
+	for line := range strings.Lines(string(out.Stdout)) {
+		inode, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		inodes[path.Join(b.root, name)] = inode
+	}
+	return inodes, err
+}
+
+// findHolders returns those of the differing entries that may hold a file which the backup leaves out, by path.
+// A renamed file is known by its inode. If a file that leave_out names has just vanished, any new file may hold it.
+func (b *watchedBackup) findHolders(
+	ctx context.Context, p engine.Probe, before map[string]Found, differing []Found,
+) (map[string]Departure, error) {
+	holders := map[string]Departure{}
+	if len(b.LeftOut) == 0 || len(differing) == 0 {
+		return holders, nil
+	}
+	inodes, err := b.readLeftOut(ctx, p)
+	for _, name := range slices.Sorted(maps.Keys(b.LeftOut)) {
+		if inodes[name] == b.LeftOut[name] {
+			continue
+		}
+		hasItsInode := func(e Found) bool { return e.Kind == File && e.Inode.Number == b.LeftOut[name] }
+		isNamed := slices.Contains(b.LeaveOut, b.relative(name)) || slices.Contains(b.LeaveOut, Everywhere+path.Base(name))
+		hasVanished := isNamed && inodes[name] == "" && !slices.ContainsFunc(differing, hasItsInode)
+		for _, entry := range differing {
+			isNew := entry.Kind == File && before[entry.Path].Kind != File
+			if hasItsInode(entry) || hasVanished && isNew {
+				holders[entry.Path] = Departure{Path: name, Successor: inodes[name]}
+			}
+		}
+	}
+	return holders, err
+}
+
+// withoutReturned returns changes without the departures of the files that are back, as after the undo of the command.
+func withoutReturned(ctx context.Context, p engine.Probe, changes []Change) ([]Change, error) {
+	var paths []string
+	for _, c := range changes {
+		if c.Holds.Path != "" {
+			paths = append(paths, c.Holds.Path)
+		}
+	}
+	found, err := Read(ctx, p, paths...)
+	changes = slices.Clone(changes)
+	for i, c := range changes {
+		if now := found[c.Holds.Path]; now.Kind == File && now.Inode.Number != c.Holds.Successor {
+			changes[i].Holds = Departure{}
+		}
+	}
+	return changes, err
+}
