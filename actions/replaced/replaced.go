@@ -41,7 +41,7 @@ type batch struct {
 
 // fileOf returns the file with a history.
 func fileOf(h record.History) File {
-	last := h.Changes[len(h.Changes)-1]
+	last := h.Last()
 	return File{
 		Path: h.Name, Run: path.Base(path.Dir(h.Base.Dir)), User: h.Base.User, Saved: h.Source,
 		Old: h.Want.Word(), New: last.New.Word(), SavedHash: stateOf(h.Saved), Now: stateOf(h.Now.Entry),
@@ -90,7 +90,7 @@ func (f File) Verify(logged map[string]string) error {
 		return fmt.Errorf("%s: the stored hash does not match the run's log", f.Path)
 	case h.Want.Kind == record.Link && h.Saved.Kind != record.Link:
 		return fmt.Errorf("%s: its old version %s is not a symbolic link", f.Path, f.Saved)
-	case h.Want.NeedsCopy() && (h.Saved.Kind != h.Want.Kind || h.Saved.Content != h.Want.Content):
+	case !h.HasIntactCopy():
 		return display.Errorf("%s: its old version %s is missing or was altered", f.Path, f.Saved)
 	}
 	return nil

@@ -45,9 +45,6 @@ type reversal struct {
 	allowed func([]File) error
 }
 
-// undone follows the directory of a step in the name of that in which its rollback keeps what it overwrites.
-const undone = ".undone"
-
 func (r reversal) undo(ctx context.Context, changes []record.Change) error {
 	var errs []error
 	for user, own := range byUser(changes) {
@@ -112,7 +109,7 @@ func (r reversal) restore(ctx context.Context, user string, histories []record.H
 	if err := r.allowed(files); err != nil {
 		return err
 	}
-	keptIn, err := record.KeepPresent(ctx, r.host, r.dir+undone, record.Foreign(histories))
+	keptIn, err := record.KeepPresent(ctx, r.host, r.dir+record.Undone, record.Foreign(histories))
 	if err != nil {
 		return err
 	}

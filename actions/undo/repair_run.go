@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/issue"
-	"certbook/actions/internal/hostio/record"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/actions/restart"
@@ -63,7 +62,14 @@ func (a *RepairRun) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	if err != nil {
 		return engine.Result{}, err
 	}
-	return engine.Result{Changes: left.changes()}, nil
+	torn, damaged, err := findTorn(ctx, p, a.Run)
+	res := engine.Result{Findings: damaged}
+	for _, h := range torn {
+		change := engine.Change{Subject: h.Name, Path: h.Name, From: "replaced without its counterpart", To: "restored"}
+		res.Changes = append(res.Changes, change)
+	}
+	res.Changes = append(res.Changes, left.changes()...)
+	return res, err
 }
 
 // Apply implements engine.Applier.
@@ -73,15 +79,14 @@ func (a *RepairRun) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	a.repaired = true
-	return left.repair(ctx, h)
+	return errors.Join(restoreTorn(ctx, h, a.Run), left.repair(ctx, h))
 }
 
 // leftovers is what an interrupted run has left on a host.
 type leftovers struct {
 	run    string
-	parked []string        // manifests
-	torn   []replaced.File // files of batches that were only partially replaced
-	trash  []litter        // scratch directories and partially written files
+	parked []string // manifests
+	trash  []litter // scratch directories and partially written files
 }
 
 // litter is a file or directory to remove with the rights of a user; "" is root.
@@ -136,9 +141,6 @@ func findLeftovers(ctx context.Context, p engine.Probe, run string, withHomes bo
 	if err != nil {
 		return l, err
 	}
-	if l.torn, err = tornAndRestorable(ctx, p, files); err != nil {
-		return l, err
-	}
 	layout, err := node.Survey(ctx, p)
 	if err != nil {
 		return l, err
@@ -166,62 +168,10 @@ func findLeftovers(ctx context.Context, p engine.Probe, run string, withHomes bo
 	return l, ctx.Err()
 }
 
-// tornAndRestorable is torn without the files that a rollback has to leave, such as an open certificate and its key.
-// A batch looks partially replaced after a rollback has restored all but those.
-func tornAndRestorable(ctx context.Context, p engine.Probe, files []replaced.File) ([]replaced.File, error) {
-	list := torn(files)
-	if len(list) == 0 {
-		return nil, nil
-	}
-	var histories []record.History
-	for _, f := range files {
-		if f.User == "" {
-			histories = append(histories, *f.History)
-		}
-	}
-	review, err := record.NewReview(ctx, p, histories, record.ObjectToConflict)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(list, func(f replaced.File) bool { return f.User == "" && review.Stays(*f.History) }), nil
-}
-
-// torn returns the files of batches that were only partially replaced. A file that somebody has changed since
-// is not among them: its old version may be of a CA that a rotation has dropped meanwhile.
-func torn(files []replaced.File) []replaced.File {
-	var list []replaced.File
-	for _, f := range files {
-		if !hasLastVersion(f) && f.Now != f.Last.Old {
-			continue
-		}
-		found := [2]bool{}
-		for _, other := range files {
-			if other.Last.Time.Equal(f.Last.Time) && other.Last.Old != other.New {
-				found[0] = found[0] || hasLastVersion(other)
-				found[1] = found[1] || other.Now == other.Last.Old
-			}
-		}
-		if found[0] && found[1] {
-			list = append(list, f)
-		}
-	}
-	return list
-}
-
-// hasLastVersion reports whether a file has the content that its last batch has given it.
-func hasLastVersion(f replaced.File) bool {
-	return f.Now == f.New || f.New == replaced.Regenerated && f.Now != f.Last.Old
-}
-
 func (l leftovers) changes() []engine.Change {
 	var list []engine.Change
 	for _, p := range l.parked {
 		list = append(list, engine.Change{Subject: p, From: "moved out by run " + l.run, To: "moved back"})
-	}
-	for _, f := range l.torn {
-		if f.Now != f.Last.Old {
-			list = append(list, engine.Change{Subject: f.Path, Path: f.Path, From: "replaced without its counterpart", To: "restored"})
-		}
 	}
 	for _, t := range l.trash {
 		list = append(list, engine.Change{Subject: t.path, From: "left behind", To: "removed"})
@@ -239,17 +189,6 @@ func (l leftovers) repair(ctx context.Context, h engine.Host) error {
 		}
 		errs = append(errs, err)
 	}
-	var files []engine.Copy
-	for _, f := range l.torn {
-		switch {
-		case f.Now == f.Last.Old:
-		case f.Last.Old == "-":
-			errs = append(errs, h.Remove(ctx, f.Path, ""))
-		default:
-			files = append(files, engine.Copy{Src: f.Last.Saved, Dst: f.Path})
-		}
-	}
-	errs = append(errs, h.InstallAll(ctx, files, engine.FileOptions{}))
 	trash := map[string][]string{}
 	for _, t := range l.trash {
 		trash[t.user] = append(trash[t.user], t.path)

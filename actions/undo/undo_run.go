@@ -34,9 +34,10 @@ type UndoRun struct {
 	hasLog    func(run string) bool // whether the controller has the log of a run; nil if it has all
 	clock     node.Clock            // the host's, when it was last checked
 	files     issue.Files
-	homes     map[string]error // why the files of a user could not be restored
-	before    []replaced.File  // the files before Apply
-	fetched   []engine.Change  // what Apply has restored on the controller
+	homes     map[string]error  // why the files of a user could not be restored
+	before    []replaced.File   // the files before Apply
+	written   map[string]string // what Apply has restored on the host, as engine.Attempt.Replaced
+	fetched   []engine.Change   // what Apply has restored on the controller
 	workspace engine.Workspace
 
 	// Deprecated: the workspace has the directories.
@@ -300,7 +301,11 @@ func (a *UndoRun) passOver(ctx context.Context, p engine.Probe, files []replaced
 func (a *UndoRun) Apply(ctx context.Context, h engine.Host) error {
 	a.files.Dir = a.workspace.Replaced()
 	for _, run := range slices.Backward(a.runs()) {
-		if err := (&RepairRun{Run: run}).Apply(ctx, h); err != nil {
+		left, err := findLeftovers(ctx, h, run, true)
+		if err != nil {
+			return err
+		}
+		if err := left.repair(ctx, h); err != nil {
 			return err
 		}
 	}
@@ -313,25 +318,17 @@ func (a *UndoRun) Apply(ctx context.Context, h engine.Host) error {
 	if a.homes, err = a.files.Rollback(ctx, h, files); err != nil {
 		return err
 	}
+	a.written = map[string]string{}
+	for _, f := range files {
+		if f.User == "" && !f.Restored() {
+			a.written[f.Path] = engine.Withheld
+		}
+	}
 	return a.undoOnController(ctx, h)
 }
 
-// Revert implements engine.Reverter: it restores the files from before this run, and
-// verifies them, except those in home directories.
+// Revert implements engine.Reverter. Like that of any other step, it is not checked against the other hosts.
 func (a *UndoRun) Revert(ctx context.Context, h engine.Host) error {
-	if err := issue.RevertRollback(ctx, h, a.workspace.Run); err != nil {
-		return err
-	}
-	now, err := replaced.ReadAll(ctx, h, a.runs())
-	if err != nil {
-		return err
-	}
-	problems := []error{a.Controller.Revert(ctx, record.OriginOf(a.workspace, h))}
-	for _, was := range a.before {
-		i := slices.IndexFunc(now, func(f replaced.File) bool { return f.Path == was.Path })
-		if was.User == "" && (i < 0 || now[i].Now != was.Now) {
-			problems = append(problems, display.Errorf("%s is not restored; its old version should be in %s", was.Path, a.workspace.Replaced()))
-		}
-	}
-	return errors.Join(problems...)
+	onHost := issue.RevertStep(ctx, h, engine.Attempt{Workspace: a.workspace, Replaced: a.written})
+	return errors.Join(onHost, a.Controller.Revert(ctx, record.OriginOf(a.workspace, h)))
 }

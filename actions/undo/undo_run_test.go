@@ -78,7 +78,7 @@ func TestUndoingIsUndone(t *testing.T) {
 		require.NoError(t, undo.Apply(t.Context(), h))
 		if lost {
 			require.NoError(t, os.RemoveAll(at(undo.workspace.Replaced())))
-			require.ErrorContains(t, undo.Revert(t.Context(), h), "/etc/kubernetes/a.conf is not restored")
+			require.ErrorContains(t, undo.Revert(t.Context(), h), undo.workspace.Replaced()+" have been removed")
 			continue
 		}
 		require.NoError(t, undo.Revert(t.Context(), h))

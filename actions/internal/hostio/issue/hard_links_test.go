@@ -56,7 +56,7 @@ func TestHardLinksAreRenewedAndRestored(t *testing.T) {
 	rollback := engine.Workspace{Run: "20260102T000000Z-1", Step: "undo"}
 	_, err = (&Files{Dir: rollback.Replaced()}).Rollback(t.Context(), b.Host, files)
 	follows(r.Leaf(), err)
-	follows(fresh, RevertRollback(t.Context(), b.Host, rollback.Run))
+	follows(fresh, RevertStep(t.Context(), b.Host, engine.Attempt{Workspace: rollback}))
 	follows(r.Leaf(), b.files.Revert(t.Context(), b.Host))
 	left, err := filepath.Glob(b.at("/site/.*"))
 	require.NoError(t, err)

@@ -131,7 +131,7 @@ func TestRollbackAfterARotation(t *testing.T) {
 	_, err := filesOfRun("two").Rollback(ctx, m1, replacedByRunOne(t, m1))
 	require.NoError(t, err)
 	assert.Equal(t, old, m1.Text(peerCert))
-	require.NoError(t, RevertRollback(ctx, m1, "two"))
+	require.NoError(t, RevertStep(ctx, m1, engine.Attempt{Workspace: engine.Workspace{Run: "two", Step: "step"}}))
 	assert.Equal(t, string(renewed.CertPEM()), m1.Text(peerCert))
 
 	fresh := c.Successor(c.Etcd)

@@ -104,20 +104,6 @@ func (f *Files) Rollback(ctx context.Context, h engine.Host, files []replaced.Fi
 	return homes, err
 }
 
-// RevertRollback undoes the Rollback of a run whose later step has failed. Like Revert, it is not checked. It leaves
-// what somebody else has changed since.
-func RevertRollback(ctx context.Context, h engine.Host, run string) error {
-	files, err := replaced.Read(ctx, h, run)
-	if err != nil {
-		return err
-	}
-	files = slices.DeleteFunc(files, func(f replaced.File) bool { return !f.Untouched() })
-	return keepingHardLinks(ctx, h, overwritten(files), func() error {
-		_, err := replaced.Restore(ctx, h, files, engine.Workspace{Run: run, Step: "undone"}.Replaced())
-		return err
-	})
-}
-
 // RestoreStep undoes the changes that a step has made in an earlier run. It is the body of an action's Restore.
 // Unlike Revert it is checked, because the other hosts may have moved on since that run.
 func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt) error {

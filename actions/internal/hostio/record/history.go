@@ -117,6 +117,14 @@ func (h History) label() string {
 // IsRestored reports whether the entry is as a rollback would leave it.
 func (h History) IsRestored() bool { return !h.Conflict && h.Now.Entry == h.Want }
 
+// Last returns the latest change.
+func (h History) Last() Change { return h.Changes[len(h.Changes)-1] }
+
+// HasIntactCopy reports whether the wanted entry needs no copy, or has one with the recorded content.
+func (h History) HasIntactCopy() bool {
+	return !h.Want.NeedsCopy() || h.Saved.Kind == h.Want.Kind && h.Saved.Content == h.Want.Content
+}
+
 // SharesOldInode reports whether the file has hard links that have changed with it. Links that somebody has made to a
 // new inode are not the run's business. Releases up to 0.8.0 have not recorded the inode.
 func (h History) SharesOldInode() bool {

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	"certbook/engine"
 	"certbook/schema/display"
@@ -59,7 +60,18 @@ func (h History) MayBeForeign() bool { return h.Conflict || h.Command() != "" ||
 
 // endsUnknown reports whether something is at the path, and the record does not say what the run has left there.
 func (h History) endsUnknown() bool {
-	return h.Now.Kind != Absent && len(h.Changes) > 0 && h.Changes[len(h.Changes)-1].New.Kind == Anything
+	return h.Now.Kind != Absent && len(h.Changes) > 0 && h.Last().New.Kind == Anything
+}
+
+// These follow the directory of a step in the name of that in which [KeepPresent] saves what is about to be replaced.
+const (
+	Undone   = ".undone"   // by the rollback of the step
+	Repaired = ".repaired" // by repair-run
+)
+
+// IsRestoration reports whether [KeepPresent] has recorded the change.
+func (c Change) IsRestoration() bool {
+	return strings.HasPrefix(path.Ext(c.Dir), Undone) || strings.HasPrefix(path.Ext(c.Dir), Repaired)
 }
 
 // KeepPresent saves entries before they are restored, and records that they will be. It returns the directory of the
