@@ -172,6 +172,10 @@ type FileOptions struct {
 	Mode  fs.FileMode // 0 keeps the mode
 	Owner string      // user[:group], names or numbers; "" keeps the owner
 	Save  string      // a directory on the host in which the old file is saved, under its full path; "" does not save it
+
+	// Restores makes Install and InstallAll take the ACL, the extended attributes and the security label from the
+	// source, and not from the file that is replaced. It has no effect with the rights of another user than root.
+	Restores bool
 }
 
 // Command is a program with its arguments. It is never a shell string.

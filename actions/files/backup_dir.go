@@ -318,6 +318,7 @@ func (a *BackupDir) prove(ctx context.Context, h engine.Host, backup string) err
 	if err != nil {
 		return err
 	}
+	a.warnOfLostAttributes(copied, live)
 	for _, c := range append(difference(live, copied), difference(copied, live)...) {
 		saved, original := copied[c.Subject], live[c.Subject]
 		if top, _, _ := strings.Cut(c.Subject, "/"); copied[top].Kind == record.Absent { // It is newer than the copy.

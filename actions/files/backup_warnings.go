@@ -100,3 +100,20 @@ func (a *BackupDir) warnOfForeignDirectory(ctx context.Context, p engine.Probe) 
 	}
 	return []string{display.Message("%s exists already, and when the backup is old, all else in there will be removed with it; choose another name in run", a.runDir())}, nil
 }
+
+// warnOfLostAttributes names the entries whose copies lack their attributes, as with a cp that was built without them.
+// The backup is still of use, so it makes both trees agree in that.
+func (a *BackupDir) warnOfLostAttributes(copied, live tree) {
+	var names []string
+	for name, saved := range copied {
+		if name != "." && hasAttributes(live[name].Entry) && saved.Attributes != live[name].Attributes {
+			names = append(names, path.Join(a.Src, name))
+		}
+		saved.Attributes = live[name].Attributes
+		copied[name] = saved
+	}
+	if len(names) > 0 {
+		a.warnings = append(a.warnings,
+			display.Message("the backup lacks the ACLs or the extended attributes of %s", record.Names(names)))
+	}
+}

@@ -33,7 +33,7 @@ func RestoreDirSpec() engine.Spec {
 		Object:  "file",
 		Scope:   engine.ScopeAnyHost,
 		Summary: "restore a directory from a backup",
-		Doc:     `Compares both trees by hash, mode and owner, and replaces the files that differ, each atomically. Restored files get the current time, so that restart-container restarts the processes that read them. Files that are not in the backup are not removed. It refuses to change the data of a running etcd. A file that a process has open for writing stays as it is, and is reported.`,
+		Doc:     `Compares both trees by hash, mode and owner, and replaces the files that differ, each atomically. They get the ACLs and extended attributes that they have in the backup. Restored files get the current time, so that restart-container restarts the processes that read them. Files that are not in the backup are not removed. It refuses to change the data of a running etcd. A file that a process has open for writing stays as it is, and is reported.`,
 		Example: `- id: restore
   action: restore-dir
   with:
@@ -103,6 +103,11 @@ func (a *RestoreDir) compare(ctx context.Context, p engine.Probe) (replacements 
 	for _, c := range changes {
 		c.Path = path.Join(a.Dest, c.Subject)
 		r := record.Replacement{Name: c.Path, Now: have[c.Subject], Want: want[c.Subject].Entry, Source: path.Join(a.Src, c.Subject)}
+		keepsAttributes := r.Now.Kind == r.Want.Kind && r.Want.Attributes == record.NoAttributes
+		if keepsAttributes {
+			r.Want.Attributes = ""
+		}
+		r.TakesAttributes = !keepsAttributes
 		switch use := uses[r.Now.Path]; {
 		case use == record.DataOfRunningEtcd:
 			return nil, engine.Result{}, display.Errorf("%s belongs to a running etcd, so nothing is restored; the backup is in %s; "+

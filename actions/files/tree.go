@@ -14,16 +14,24 @@ type tree = map[string]record.Found
 
 // difference lists how have differs from want, sorted by path. Entries that are only in have
 // are ignored, and so is the directory itself. A file that could not be read equals no other.
+// Likewise, an ACL or extended attributes only count if the entry in want has some.
 func difference(want, have tree) []engine.Change {
 	var list []engine.Change
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		wanted, present := want[name].Entry, have[name].Entry
+		if !hasAttributes(wanted) {
+			wanted.Attributes, present.Attributes = "", ""
+		}
 		isUnread := wanted.Kind == record.File && wanted.Content == record.Unreadable
 		if name != "." && (wanted != present || isUnread) {
 			list = append(list, engine.Change{Subject: name, From: describeNode(present), To: describeNode(wanted)})
 		}
 	}
 	return list
+}
+
+func hasAttributes(e record.Entry) bool {
+	return e.Attributes != "" && e.Attributes != record.NoAttributes
 }
 
 func describeNode(n record.Entry) string {
@@ -37,6 +45,9 @@ func describeNode(n record.Entry) string {
 	text += " " + n.Mode + " " + n.Owner
 	if n.Content != "" {
 		text += " " + node.ShortID(n.Content)
+	}
+	if hasAttributes(n) {
+		text += " with attributes " + node.ShortID(n.Attributes)
 	}
 	return text
 }

@@ -131,7 +131,7 @@ func (h *Host) write(ctx context.Context, files []engine.Copy, data input, hash 
 		}
 		save = strings.TrimSuffix(h.Path(path.Clean(opt.Save)), "/")
 	}
-	args := []string{mode, opt.Owner, save, strconv.FormatInt(data.size, 10), hash}
+	args := []string{mode, opt.Owner, save, strconv.FormatInt(data.size, 10), hash, strconv.FormatBool(opt.Restores)}
 	for _, f := range files {
 		if err := checkPath(f.Dst); err != nil {
 			return err

@@ -1,10 +1,11 @@
 #!/bin/sh
 # Replaces files.
 #
-#	write.sh MODE OWNER SAVE SIZE HASH [FILE NAME SOURCE]...
+#	write.sh MODE OWNER SAVE SIZE HASH RESTORES [FILE NAME SOURCE]...
 #
 # Without a SOURCE, the content is read from standard input: SIZE bytes with the SHA-256 HASH. The old
 # version of a file is saved as NAME below the directory SAVE. MODE, OWNER, SAVE and HASH may be empty.
+# If RESTORES is "true", each file gets the ACL, the extended attributes and the label of its SOURCE.
 #
 # The new files are created in a private directory next to those that they replace. Its name begins
 # with a dot, so that the kubelet does not look for manifests in it. All files are prepared and
@@ -23,8 +24,8 @@
 set -eu
 . ../../script/scripts/flush.sh
 . ./record.sh
-mode=$1 owner=$2 save=$3 size=$4 hash=$5
-shift 5
+mode=$1 owner=$2 save=$3 size=$4 hash=$5 restores=${6#false}
+shift 6
 own=
 [ "$owner" != . ] || own=1 owner=
 nl='
@@ -87,7 +88,7 @@ into() { # calls a function with a directory and its files; takes pairs of a fil
 
 unique=$(mktemp -u .certbook.XXXXXXXXXX)
 i=0 stages= dirs= tmps= olds= fresh= heirs= pairs= sources= renamed= inherits= renames= moves=
-parts= savedirs= kept= saves= links= keeps=
+parts= savedirs= kept= saves= links= keeps= origins= created=
 look() {
 	path=$1 name=$2 src=$3
 	if [ -L "$path" ]; then
@@ -108,10 +109,15 @@ look() {
 	tmps=$tmps$tmp$nl
 	has "$stages" "$stage" || stages=$stages$stage$nl
 	has "$dirs" "$dir" || dirs=$dirs$dir$nl
-	case $src in
-	*/"$base") sources=$sources$src$nl$stage$nl ;;
-	?*) renamed=$renamed$src$nl$tmp$nl ;;
-	esac
+	if [ -n "$src" ] && [ ! -e "$file" ]; then
+		created=$created$src$nl$tmp$nl
+	else
+		case $src in
+		*/"$base") sources=$sources$src$nl$stage$nl ;;
+		?*) renamed=$renamed$src$nl$tmp$nl ;;
+		esac
+	fi
+	[ -z "$src" ] || origins=$origins$src$nl$tmp$nl
 	old=-
 	if [ -e "$file" ]; then
 		[ -f "$file" ] || die "is not a regular file"
@@ -146,6 +152,10 @@ copyall() {
 	shift
 	cp --no-preserve=mode -t "$to" -- "$@"
 }
+create() { # unlike cp, this leaves the file the ACL that it inherits from its directory
+	cat -- "$1" >"$2"
+	chmod 600 -- "$2"
+}
 saveone() { cp -a -T -- "$1" "$2"; }
 saveall() {
 	to=$1
@@ -162,7 +172,9 @@ aside=$stages$parts
 mkdir -- $stages # fails when one is there
 into copyall $sources
 each copyone $renamed
-if [ -z "$sources$renamed" ]; then
+each create $created
+if [ -z "$origins" ]; then
+	restores=
 	cat >"$tmp"
 	[ "$(stat -c %s -- "$tmp")" = "$size" ] || die "the content is incomplete"
 	if [ -n "$hash" ]; then # the file may be large: many builds of sha256sum take five times as long as openssl
@@ -191,6 +203,15 @@ owner() {
 }
 mode() { chmod --reference="$1" -- "$2"; }
 label() { chcon --reference="$1" -- "$2" 2>/dev/null || :; }
+acl() { # serves if cp was built without extended attributes
+	cp --attributes-only --preserve=mode -T -- "$1" "$2" || :
+	getfacl -cnp -- "$1" | setfacl --set-file=- -- "$2" || :
+} 2>/dev/null
+restore() {
+	setfacl -b -- "$2" 2>/dev/null || : # the cp of the Rust coreutils removes no inherited ACL
+	cp --attributes-only --preserve=mode,xattr -T -- "$1" "$2" 2>/dev/null || acl "$1" "$2"
+	[ -z "$labels" ] || label "$1" "$2"
+}
 plain=
 attributes() {
 	to=$1
@@ -199,13 +220,20 @@ attributes() {
 }
 if [ -n "$olds" ]; then
 	[ "$(stat -c %u:%g -- $olds)" = "$(stat -c %u:%g -- $heirs)" ] || each owner $pairs
+fi
+if [ -n "$olds" ] && [ -z "$restores" ]; then
 	into attributes $inherits
+	[ -z "$plain" ] || each acl $pairs
 	[ -z "$plain" ] || each mode $pairs
 	[ -z "$labels" ] || each label $pairs
 fi
 if [ -n "$owner" ]; then
 	chown -- "$owner" $tmps
 	each mode $pairs # changing the owner clears bits
+fi
+if [ -n "$restores" ]; then
+	each restore $origins
+	each mode $pairs
 fi
 [ -z "$closed" ] || chmod -- g= $closed
 [ -z "$mode" ] || chmod -- "$mode" $tmps
@@ -241,7 +269,7 @@ if [ -n "$save" ]; then
 		fi
 		real_path "${1%/*/*}/${1##*/}"
 		list=$list$now$tab$sum$tab${entry%% *}$tab$2${nl}"at "$real$nl$details${entry#* }$nl
-		list=$list"order $order"$nl
+		list=$list"order $order"$nl${restores:+"anew yes$nl"}
 		shift 3
 	done
 	printf %s "$list" >>"$save/.certbook-files"
@@ -262,7 +290,7 @@ rename() {
 touch -- $tmps # newer than processes that have read the old files in the meantime
 into rename $renames
 clean
-if [ -n "$fresh" ] && command -v restorecon >/dev/null 2>&1; then
+if [ -n "$fresh" ] && [ -z "$restores" ] && command -v restorecon >/dev/null 2>&1; then
 	restorecon -- $fresh 2>/dev/null || :
 fi
 flush $dirs

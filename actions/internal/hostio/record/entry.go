@@ -27,6 +27,10 @@ type Entry struct {
 	Content string `json:"content,omitempty"` // the SHA-256 of a file, or the target of a link
 	Mode    string `json:"mode,omitempty"`    // octal, without leading zeros
 	Owner   string `json:"owner,omitempty"`   // UID:GID
+
+	// Attributes is a hash of the ACL and of the extended attributes user.*, or NoAttributes. It is "" if the host lacks
+	// the programs to read them.
+	Attributes string `json:"attributes,omitempty"`
 }
 
 // Unreadable is the content of a file that could not be hashed.

@@ -26,6 +26,9 @@ type History struct {
 	// Holds is the path of a file that the backup leaves out, and that a command may have moved here. Want is then what
 	// that command has left.
 	Holds string
+
+	takesAttributes bool // The ACL, the extended attributes and the label come from Source.
+	losesAttributes bool // Source lacks some that the entry had.
 }
 
 // Histories groups changes by their entries, and compares each with the host. The changes must be those of one user.
@@ -43,7 +46,7 @@ func Histories(ctx context.Context, p engine.Probe, changes []Change) ([]History
 	}
 	var copies []string
 	for _, c := range changes {
-		if c.Old.NeedsCopy() {
+		if c.Old.Kind != Absent {
 			copies = append(copies, c.Copy())
 		}
 	}
@@ -66,6 +69,7 @@ func Histories(ctx context.Context, p engine.Probe, changes []Change) ([]History
 	for i := range histories {
 		histories[i].decide()
 		histories[i].Saved = saved[histories[i].Source].Entry
+		histories[i].decideAttributes()
 	}
 	return histories, nil
 }
@@ -76,6 +80,9 @@ func (c Change) completedFrom(saved Entry) Change {
 		c.Old.Content = cmp.Or(c.Old.Content, saved.Content)
 		c.Old.Mode = cmp.Or(c.Old.Mode, saved.Mode)
 		c.Old.Owner = cmp.Or(c.Old.Owner, saved.Owner)
+		if c.mayChangeAttributes() {
+			c.Old.Attributes = cmp.Or(c.Old.Attributes, saved.Attributes)
+		}
 	}
 	if c.User != "" { // A file that is written with a user's rights always belongs to that user.
 		c.Old.Owner, c.New.Owner = "", ""

@@ -19,8 +19,10 @@ import (
 //
 //	at PATH               the path without symbolic links
 //	order NUMBER          greater than that of all earlier changes on the host, even if its clock was set back
-//	was MODE UID:GID      the old attributes
-//	now MODE UID:GID      the new attributes
+//	was MODE UID:GID      the old mode and owner
+//	now MODE UID:GID      the new mode and owner
+//	attributes OLD NEW    see Entry.Attributes
+//	anew yes              the new file has the ACL and the extended attributes of its source, not those of the old one
 //	inode NUMBER LINKS    the old inode and the count of its names
 //	from "TARGET"         the old target of a link
 //	to "TARGET"           the new target of a link
@@ -47,6 +49,9 @@ type Change struct {
 	// IsRegenerated is set if the step has removed the file, so that the program that owns it makes a new one.
 	IsRegenerated bool
 
+	// IsAnew is set if a host has written the file with engine.FileOptions.Restores.
+	IsAnew bool
+
 	During string // the command during which [Watch] has noticed the change; "" if an action has made it
 	Backup string // the backup that has guarded the entry during that command, if any
 	Busy   bool   // The entry was in use then, so only the backup has an old version.
@@ -56,7 +61,15 @@ type Change struct {
 }
 
 // Copy returns the path at which the old entry is saved.
-func (c Change) Copy() string { return path.Join(c.Dir, c.Name) }
+func (c Change) Copy() string { return copyIn(c.Dir, c.Name, c.Old.Kind) }
+
+// copyIn returns the path of an entry's copy below dir. That of a directory is an empty one with its attributes.
+func copyIn(dir, name string, kind Kind) string {
+	if kind == Directory {
+		return path.Join(dir, name, ".certbook-directory")
+	}
+	return path.Join(dir, name)
+}
 
 // OfStep returns the changes that belong to the step with this directory, oldest first. They include those that later
 // commands have made to the step's files.
@@ -147,6 +160,10 @@ func (c *Change) addDetail(line string) {
 		c.Old.Mode, c.Old.Owner, _ = strings.Cut(value, " ")
 	case "now":
 		c.New.Mode, c.New.Owner, _ = strings.Cut(value, " ")
+	case "attributes":
+		c.Old.Attributes, c.New.Attributes, _ = strings.Cut(value, " ")
+	case "anew":
+		c.IsAnew = true
 	case "inode":
 		_, _ = fmt.Sscan(value, &c.Inode.Number, &c.Inode.Links) // A damaged line gives no hard links.
 	case "from":
@@ -179,6 +196,7 @@ func (c Change) lines() string {
 	add(c.Path != "", "at", strconv.Quote(c.Path))
 	add(c.Old.Mode != "", "was", c.Old.Mode+" "+c.Old.Owner)
 	add(c.New.Mode != "", "now", c.New.Mode+" "+c.New.Owner)
+	add(c.Old.Attributes+c.New.Attributes != "", "attributes", c.Old.Attributes+" "+c.New.Attributes)
 	add(c.Inode.Links > 0, "inode", c.Inode.Number+" "+strconv.Itoa(c.Inode.Links))
 	add(c.Old.Kind == Link, "from", strconv.Quote(c.Old.Content))
 	add(c.New.Kind == Link, "to", strconv.Quote(c.New.Content))
@@ -205,7 +223,7 @@ func add(ctx context.Context, h engine.Host, dir string, drafts []draft) error {
 	for _, d := range drafts {
 		d.Dir = dir
 		d.Name = strings.ReplaceAll(d.Name, "\n", `\n`) // The first line cannot have a newline, but Path keeps it.
-		if d.original != "" && d.Old.NeedsCopy() {
+		if d.original != "" && d.Old.Kind != Absent {
 			copies = append(copies, engine.Copy{Src: d.original, Dst: d.Copy()})
 		}
 		text.WriteString(d.lines())

@@ -20,6 +20,9 @@ type Replacement struct {
 	Now    Found
 	Want   Entry  // An empty mode or owner keeps the present one.
 	Source string // a copy of the wanted entry, if that needs one
+
+	// TakesAttributes is set if the entry gets the ACL, the extended attributes and the label of Source.
+	TakesAttributes bool
 }
 
 // Put makes replacements with the rights of a user; "" is root. It records them in the directory save, unless that is "".
@@ -32,7 +35,10 @@ func Put(ctx context.Context, h engine.Host, user, save string, replacements []R
 	for _, r := range first {
 		errs = append(errs, w.put(ctx, r))
 	}
-	errs = append(errs, w.putTogether(ctx, together))
+	for _, takesAttributes := range []bool{false, true} {
+		isOther := func(r Replacement) bool { return r.TakesAttributes != takesAttributes }
+		errs = append(errs, w.putTogether(ctx, slices.DeleteFunc(slices.Clone(together), isOther)))
+	}
 	for _, r := range last {
 		errs = append(errs, w.put(ctx, r))
 	}
@@ -96,7 +102,8 @@ func (w writer) putTogether(ctx context.Context, replacements []Replacement) err
 		for _, r := range batch {
 			copies = append(copies, engine.Copy{Src: r.Source, Dst: r.Name})
 		}
-		if w.host.ActAs(w.user).InstallAll(ctx, copies, engine.FileOptions{Save: w.save}) == nil {
+		opt := engine.FileOptions{Save: w.save, Restores: batch[0].TakesAttributes}
+		if w.host.ActAs(w.user).InstallAll(ctx, copies, opt) == nil {
 			continue
 		}
 		for _, r := range batch { // One by one, as many as possible are replaced, and the errors name the others.
@@ -116,7 +123,8 @@ func (w writer) put(ctx context.Context, r Replacement) error {
 		return asUser.Remove(ctx, r.Now.Path, w.save)
 	}
 	mode, _ := strconv.ParseUint(r.Want.Mode, 8, 32) // An empty mode gives 0, which keeps the present one.
-	return asUser.Install(ctx, r.Source, r.Name, engine.FileOptions{Mode: fs.FileMode(mode), Owner: r.Want.Owner, Save: w.save})
+	opt := engine.FileOptions{Mode: fs.FileMode(mode), Owner: r.Want.Owner, Save: w.save, Restores: r.TakesAttributes}
+	return asUser.Install(ctx, r.Source, r.Name, opt)
 }
 
 func (w writer) putWithScript(ctx context.Context, r Replacement) error {
@@ -130,7 +138,11 @@ func (w writer) putWithScript(ctx context.Context, r Replacement) error {
 			return fmt.Errorf("%s: %w", r.Name, err)
 		}
 	}
-	args := []string{w.host.Path(at), string(r.Want.Kind), r.Want.Mode, r.Want.Owner, w.host.Path(r.Source)}
+	source := ""
+	if r.Want.NeedsCopy() || r.TakesAttributes {
+		source = w.host.Path(r.Source)
+	}
+	args := []string{w.host.Path(at), string(r.Want.Kind), r.Want.Mode, r.Want.Owner, source}
 	_, err := w.host.ActAs(w.user).Exec(ctx, engine.Script("restore "+r.Name, putScript, args...))
 	return err
 }

@@ -125,6 +125,7 @@ func parseEntries(text string) (map[string]Found, error) {
 			entries[name] = entry
 		}
 	}
+	addAttributes(entries, fields[0])
 	return entries, nil
 }
 

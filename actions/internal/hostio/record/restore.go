@@ -19,7 +19,10 @@ import (
 func Restore(ctx context.Context, h engine.Host, user, save string, histories []History) error {
 	var replacements []Replacement
 	for _, history := range histories {
-		replacements = append(replacements, Replacement{Name: history.Name, Now: history.Now, Want: history.Want, Source: history.Source})
+		replacements = append(replacements, Replacement{
+			Name: history.Name, Now: history.Now, Want: history.Want,
+			Source: history.Source, TakesAttributes: history.takesAttributes,
+		})
 	}
 	err := Put(ctx, h, user, save, replacements)
 	return errors.Join(err, relink(ctx, h, histories))

@@ -31,6 +31,10 @@ func NewReview(ctx context.Context, p engine.Probe, histories []History, objecti
 	for _, h := range histories {
 		r.noteEditsOfOthers(h)
 		r.noteHolder(h)
+		if h.losesAttributes {
+			r.Warnings = append(r.Warnings,
+				display.Message("the copy of %s lacks its ACL or its extended attributes; check who can read it", h.label()))
+		}
 		if !h.IsRestored() {
 			r.pending = append(r.pending, h)
 		}

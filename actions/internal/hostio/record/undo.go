@@ -37,7 +37,7 @@ func (c Change) beganWith(e Entry) bool {
 	isOld := func(before, after, now string) bool {
 		return now == before || before == after || before == "" || after == ""
 	}
-	return e.hasContentOf(c.Old) && isOld(c.Old.Mode, c.New.Mode, e.Mode) && isOld(c.Old.Owner, c.New.Owner, e.Owner)
+	return e.hasContentOf(c.Old) && c.holdsForEachAttribute(isOld, e)
 }
 
 // endedWith reports whether an entry is as the change has left it, in all that the change has set. An attribute may
@@ -46,7 +46,13 @@ func (c Change) endedWith(e Entry) bool {
 	isOurs := func(before, after, now string) bool {
 		return now == after || now == before || before == after || after == ""
 	}
-	return e.hasContentOf(c.New) && isOurs(c.Old.Mode, c.New.Mode, e.Mode) && isOurs(c.Old.Owner, c.New.Owner, e.Owner)
+	return e.hasContentOf(c.New) && c.holdsForEachAttribute(isOurs, e)
+}
+
+func (c Change) holdsForEachAttribute(test func(before, after, now string) bool, e Entry) bool {
+	return test(c.Old.Mode, c.New.Mode, e.Mode) &&
+		test(c.Old.Owner, c.New.Owner, e.Owner) &&
+		(e.Attributes == "" || test(c.Old.Attributes, c.New.Attributes, e.Attributes))
 }
 
 // takeBack returns an entry without the change. An attribute that the change has not touched keeps its present value,
@@ -61,6 +67,9 @@ func (c Change) takeBack(e Entry) Entry {
 	}
 	if old.Owner == c.New.Owner {
 		old.Owner = e.Owner
+	}
+	if old.Attributes == c.New.Attributes {
+		old.Attributes = e.Attributes
 	}
 	return old
 }

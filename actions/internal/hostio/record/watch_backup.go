@@ -120,9 +120,11 @@ func (b *watchedBackup) saveNewer(ctx context.Context, h engine.Host, command, d
 	}
 	var newer []Found
 	for name, entry := range entries {
-		if old := saved[b.relative(name)]; entry.hasContentOf(old.Entry) {
+		old := saved[b.relative(name)]
+		hasAttributes := entry.Attributes == old.Attributes && name != b.root // The copy lacks those of the source itself.
+		if entry.hasContentOf(old.Entry) && hasAttributes {
 			b.originals[name] = old.Path
-		} else if entry.NeedsCopy() && !IsLog(name) {
+		} else if entry.Kind != Absent && !IsLog(name) {
 			newer = append(newer, entry)
 		}
 	}
@@ -133,7 +135,7 @@ func (b *watchedBackup) saveNewer(ctx context.Context, h engine.Host, command, d
 	var copies []engine.Copy
 	for _, entry := range newer {
 		if uses[entry.Path] == 0 {
-			b.originals[entry.Path] = path.Join(dir, entry.Path)
+			b.originals[entry.Path] = copyIn(dir, entry.Path, entry.Kind)
 			copies = append(copies, engine.Copy{Src: entry.Path, Dst: b.originals[entry.Path]})
 		}
 	}
@@ -193,7 +195,11 @@ func (b Backup) differences(ctx context.Context, p engine.Probe) (names []string
 	all := maps.Clone(live)
 	maps.Copy(all, saved)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if live[name].Entry != saved[name].Entry && !IsLog(name) {
+		old := saved[name].Entry
+		if name == "." { // A backup only has the mode and the owner of the directory itself.
+			old.Attributes = live[name].Attributes
+		}
+		if live[name].Entry != old && !IsLog(name) {
 			names = append(names, path.Join(b.Source, name))
 		}
 	}

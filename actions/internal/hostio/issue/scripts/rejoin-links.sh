@@ -13,6 +13,7 @@ for file; do
 		chmod u+w -- "$held"
 		cat -- "$file" >"$held"
 		[ "$(stat -c %u:%g -- "$file")" = "$(stat -c %u:%g -- "$held")" ] || chown --reference="$file" -- "$held"
+		cp --attributes-only --preserve=mode,xattr -T -- "$file" "$held" 2>/dev/null || :
 		chmod --reference="$file" -- "$held"
 		flush "$held"
 		mv -f -- "$held" "$file"

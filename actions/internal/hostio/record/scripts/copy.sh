@@ -1,14 +1,19 @@
 #!/bin/sh
 # Copies files and links with all their attributes. An existing copy stays, and a missing original is skipped.
+# The copy of a directory is empty.
 #
 #	copy.sh [ORIGINAL COPY]...
 set -eu
 . ../../../../../engine/script/scripts/copy-entry.sh
 . ../../../../../engine/script/scripts/flush.sh
+. ./directory-attributes.sh
 umask 077
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
 while [ $# -gt 0 ]; do
-	if exists "$1" && ! exists "$2"; then
+	if [ -d "$1" ] && [ ! -L "$1" ] && ! exists "$2"; then
+		mkdir -p -- "$2"
+		copy_directory_attributes "$1" "$2" || rmdir -- "$2"
+	elif exists "$1" && ! exists "$2"; then
 		part=${2%/*}/.certbook-part
 		[ -d "${2%/*}" ] || mkdir -p -- "${2%/*}"
 		if exists "$part"; then rm -f -- "$part"; fi

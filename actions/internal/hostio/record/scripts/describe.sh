@@ -12,11 +12,19 @@ resolve() {
 }
 
 # Prints a description and the name of each entry that some arguments of find select, each followed by a NUL. Then it
-# prints a line with the hash of each file. Unusual names are safe, because sha256sum escapes them.
+# prints a line with the hash of each file. Unusual names are safe, because sha256sum escapes them. Last come the
+# ACLs and the extended attributes, if the host has the programs to read them.
 #
 # A file may disappear at any moment. So a failed listing is repeated once, and a file may lack its hash.
 describe() {
 	find "$@" -printf '%y %m %U:%G %n %D:%i %l\0%p\0' ||
 		find "$@" -printf '%y %m %U:%G %n %D:%i %l\0%p\0' || exit
 	find "$@" -type f -exec sha256sum -- {} + || :
+	if command -v getfacl >/dev/null; then
+		echo '# attributes'
+		find "$@" ! -type l -exec getfacl -snpE -- {} + 2>/dev/null || :
+	fi
+	if command -v getfattr >/dev/null; then
+		find "$@" ! -type l -exec getfattr --absolute-names -d -e hex -- {} + 2>/dev/null || :
+	fi
 }

@@ -1,11 +1,13 @@
 #!/bin/sh
 # Puts an entry at a path. KIND is d for a directory, or empty for nothing. Any other entry becomes a copy of SOURCE.
-# A directory is only removed if it is empty. MODE and OWNER may be empty.
+# A directory is only removed if it is empty. It gets the ACL and the other attributes of SOURCE, if there is one.
+# MODE and OWNER may be empty.
 #
 #	put.sh PATH KIND MODE OWNER SOURCE
 set -eu
 . ../../../../../engine/script/scripts/copy-entry.sh
 . ../../../../../engine/script/scripts/flush.sh
+. ./directory-attributes.sh
 umask 077
 path=$1 kind=$2 mode=$3 owner=$4 source=$5
 is_directory() { [ -d "$path" ] && [ ! -L "$path" ]; }
@@ -19,7 +21,9 @@ if [ "$kind" = d ]; then
 	if ! is_directory; then
 		rm -f -- "$path"
 		mkdir -- "$path"
+		restorecon -- "$path" 2>/dev/null || :
 	fi
+	[ -z "$source" ] || copy_directory_attributes "$source" "$path" || :
 	set_attributes "$path"
 	exit
 fi
@@ -30,6 +34,7 @@ if [ -z "$kind" ]; then
 fi
 stage=$(mktemp -d -- "${path%/*}/.certbook.XXXXXXXXXX")
 trap 'rm -rf -- "$stage"' EXIT
+setfacl -k -- "$stage" 2>/dev/null || : # The cp of the Rust coreutils removes no inherited ACL.
 copy_entry "$source" "$stage/new"
 set_attributes "$stage/new"
 if [ "$kind" = f ]; then
