@@ -40,8 +40,8 @@ plays:
         action: lock-cluster
         when: host.name not in vars.other_hosts && true not in gather("cluster_lock.held")
 
-  # No host is changed unless all would still accept each other afterwards. What
-  # force decides is left to the step restorable.
+  # No host is changed unless the files of all can be restored, and all would
+  # still accept each other afterwards.
   - name: look ahead
     hosts: all
     serial: all
@@ -51,7 +51,7 @@ plays:
         action: undo-run
         with:
           run: ${vars.undo}
-          force: true
+          force: ${vars.force}
           hashes: ${vars.hashes[host.name] ?? {}}
           resumes: ${vars.resumes[host.name] ?? {}}
           verify_only: true
@@ -75,7 +75,7 @@ plays:
     steps:
       - place: before_host
 
-      # Nothing is undone on a host unless its files can be restored.
+      # Its files may have changed while the earlier hosts were rolled back.
       - id: restorable
         action: undo-run
         with:

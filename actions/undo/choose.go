@@ -71,10 +71,15 @@ func (a *UndoRun) review(ctx context.Context, p engine.Probe, user string, files
 	return slices.DeleteFunc(files, func(f replaced.File) bool { return f.User == user && review.Stays(*f.History) }), nil
 }
 
+// rootsHome is the only home directory whose files the record has without a user.
+const rootsHome = "/root"
+
 // objection leaves a file that has changed during a command and again since. The run may never have touched it, so it
-// must not stop the rollback. A conflict in a file that an action has written does that, see judge.
+// must not stop the rollback. A conflict in a file that an action has written does that, see judge, unless the file
+// is in a home directory.
 func (a *UndoRun) objection(h record.History) string {
-	if h.Base.During != "" && !a.Force {
+	mayStay := h.Base.During != "" || record.IsWithin(h.Name, rootsHome)
+	if mayStay && !a.Force {
 		return record.ObjectToConflict(h)
 	}
 	return ""

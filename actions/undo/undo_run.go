@@ -133,11 +133,11 @@ func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]replaced.File, er
 // Check implements engine.Action.
 func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	files, res, err := a.choose(ctx, p)
+	if err == nil {
+		err = a.checkController(ctx, p, &res)
+	}
 	if err != nil || a.VerifyOnly {
 		return engine.Result{Findings: a.clock.Findings()}, err
-	}
-	if err := a.checkController(ctx, p, &res); err != nil {
-		return res, err
 	}
 	for _, f := range files {
 		hash := f.Old

@@ -212,6 +212,10 @@ func (r Run) failedHosts() []Step {
 			}
 			return plural
 		}
+		if !s.partial && r.Origin.Undoes != "" {
+			list = append(list, Step{Text: display.Message("nothing is rolled back on %s: fix the problem", names)})
+			continue
+		}
 		if !s.partial {
 			list = append(list, Step{Text: display.Message(one("%s has no changes left: fix the problem", "%s have no changes left: fix the problem"), names)})
 			continue

@@ -12,13 +12,27 @@ import (
 )
 
 // Variables returns the variables that tell the playbook rollback what to undo, and which kind of host each is.
-func Variables(past *history.Rollback, inventory *schema.Inventory) map[string]schema.Value {
+func Variables(runs history.Dir, past *history.Rollback, inventory *schema.Inventory) map[string]schema.Value {
 	source := "the log of run " + past.Run.ID
 	vars := map[string]schema.Value{}
 	maps.Copy(vars, past.Variables())
-	vars["other_hosts"] = schema.Literal(otherHosts(past, inventory), source)
-	vars["etcd_hosts"] = schema.Literal(etcdHosts(past), source)
+	first := firstUndone(runs, past)
+	vars["other_hosts"] = schema.Literal(otherHosts(first, inventory), source)
+	vars["etcd_hosts"] = schema.Literal(etcdHosts(first), source)
 	return vars
+}
+
+// firstUndone returns the operation at the beginning of a chain of rollbacks, as far as the logs go back. The steps of
+// a rollback do not tell what kind of host they have run on.
+func firstUndone(runs history.Dir, past *history.Rollback) *history.Rollback {
+	seen := map[string]bool{"": true}
+	for !seen[past.Run.Origin.Undoes] {
+		seen[past.Run.Origin.Undoes] = true
+		if undone, err := runs.Rollback(past.Run.Origin.Undoes); err == nil {
+			past = undone
+		}
+	}
+	return past
 }
 
 // hostsInScope returns the hosts of an operation on which an action with one of these scopes has run.

@@ -46,7 +46,8 @@ type localChange struct {
 	Copy   string `json:"copy,omitempty"` // It has the content of the old file, or the target of the old link.
 	Secret bool   `json:"secret,omitempty"`
 
-	isForced bool // Undoing the change overwrites the version of somebody else.
+	copyAt   string // where Copy is now
+	isForced bool   // Undoing the change overwrites the version of somebody else.
 }
 
 // controllerLock is held while files of the controller are compared or changed, because the hosts of a batch work at once.
@@ -78,7 +79,26 @@ func (c Controller) read(run string) (changes []localChange, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.listOf(run), err)
 	}
+	for i, change := range changes {
+		changes[i].copyAt = c.locate(run, change.Copy)
+	}
 	return changes, nil
+}
+
+// locate returns where a copy is now. The list has its path relative to the list, or an absolute one if it has a secret
+// or is from release 0.9.0. The run directory or the exchange directory may have been moved since.
+func (c Controller) locate(run, listed string) string {
+	if listed == "" {
+		return ""
+	}
+	inRun := filepath.Join(filepath.Base(filepath.Dir(listed)), filepath.Base(listed))
+	for _, isSecret := range []bool{false, true} {
+		name := filepath.Join(c.dirOf(run, isSecret), inRun)
+		if _, err := os.Lstat(name); err == nil || !filepath.IsAbs(listed) {
+			return name
+		}
+	}
+	return listed
 }
 
 // Write replaces a file of the controller as system.Replace does, creates its directory, and records both.
@@ -128,8 +148,12 @@ func (c Controller) change(change *localChange, do func() error) error {
 	}
 	if change.Old.NeedsCopy() {
 		isSecret := change.Secret || controller.HasSecret(content, controller.HashOf(content))
-		change.Copy = filepath.Join(c.dirOf(change.Run, isSecret), strconv.Itoa(len(earlier)+1), filepath.Base(change.Path))
-		if err := writePrivate(change.Copy, content); err != nil {
+		change.Copy = filepath.Join(strconv.Itoa(len(earlier)+1), filepath.Base(change.Path))
+		change.copyAt = filepath.Join(c.dirOf(change.Run, isSecret), change.Copy)
+		if isSecret {
+			change.Copy = change.copyAt
+		}
+		if err := writePrivate(change.copyAt, content); err != nil {
 			return err
 		}
 	}

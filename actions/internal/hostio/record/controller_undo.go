@@ -26,13 +26,17 @@ type Selection struct {
 	Force bool   // What others have changed since is overwritten too.
 }
 
-// Pending returns the paths that Undo would change, and a finding for each conflict.
+// Pending returns the paths that Undo would change, and a finding for each conflict. A damaged copy is an error.
 func (c Controller) Pending(ctx context.Context, s Selection) (paths []string, conflicts []engine.Finding, err error) {
 	controllerLock.Lock()
 	defer controllerLock.Unlock()
 	undos, conflicts, err := c.plan(ctx, s)
 	for _, undo := range undos {
 		paths = append(paths, undo.Path)
+		if undo.Old.Kind == File {
+			_, damage := undo.readCopy()
+			err = errors.Join(err, damage)
+		}
 	}
 	return paths, conflicts, err
 }
@@ -48,7 +52,7 @@ func (c Controller) Undo(ctx context.Context, by Origin, s Selection) (conflicts
 		change := localChange{Origin: by, Path: undo.Path, New: undo.Old, Secret: undo.Secret}
 		errs = append(errs, c.change(&change, undo.restore))
 		if undo.isForced {
-			keptIn := filepath.Dir(cmp.Or(change.Copy, c.listOf(by.Run))) // Of a removal, there is only the line in the list.
+			keptIn := filepath.Dir(cmp.Or(change.copyAt, c.listOf(by.Run))) // Of a removal, there is only the line in the list.
 			engine.Warn(ctx, display.Message("the rollback overwrites the changes of others to %s; it keeps their versions below %s", undo.Path, keptIn))
 		}
 	}
@@ -155,7 +159,7 @@ func (c localChange) conflict() engine.Finding {
 		Cure: display.Message("it did not exist before the run"),
 	}
 	if c.Copy != "" {
-		finding.Cure = display.Message("its old version is %s", c.Copy)
+		finding.Cure = display.Message("its old version is %s", c.copyAt)
 	}
 	return finding
 }
@@ -197,9 +201,18 @@ func (c localChange) restoreContent() error {
 		}
 		return os.Symlink(c.Old.Content, c.Path)
 	}
-	content, err := controller.Read(c.Copy)
-	if err != nil || controller.HashOf(content) != c.Old.Content {
-		return display.Errorf("%s: its old version %s is missing or was altered", c.Path, c.Copy)
+	content, err := c.readCopy()
+	if err != nil {
+		return err
 	}
 	return system.Replace(c.Path, content, 0o600)
+}
+
+// readCopy returns the content of the old file.
+func (c localChange) readCopy() ([]byte, error) {
+	content, err := controller.Read(c.copyAt)
+	if err != nil || controller.HashOf(content) != c.Old.Content {
+		return nil, display.Errorf("%s: its old version %s is missing or was altered", c.Path, c.copyAt)
+	}
+	return content, nil
 }

@@ -269,3 +269,23 @@ func TestAFileThatIsLeftOutIsNotLost(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDirectoriesOfTheControllerMayMove(t *testing.T) {
+	for _, isSecret := range []bool{false, true} {
+		top := t.TempDir()
+		in := func(dir string) record.Controller {
+			return record.Controller{RunDir: top + dir + "/runs", Exchange: top + dir + "/exchange"}
+		}
+		step := record.Origin{Run: "run", Step: "fetch", Host: "m1"}
+		nodetest.Put(t, top+"/file", "mine", 0o600)
+		require.NoError(t, in("/old").Write(step, top+"/file", []byte("fetched"), 0, isSecret))
+		require.NoError(t, os.Rename(top+"/old", top+"/new"))
+		if isSecret {
+			withoutCopy := record.Controller{RunDir: top + "/new/runs", Exchange: top}
+			_, _, err := withoutCopy.Pending(t.Context(), record.Selection{Runs: []string{"run"}, Host: "m1"})
+			require.ErrorContains(t, err, "is missing or was altered")
+		}
+		require.NoError(t, in("/new").Revert(t.Context(), step))
+		require.Equal(t, "mine", nodetest.Text(t, top+"/file"))
+	}
+}
