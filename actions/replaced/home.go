@@ -26,13 +26,5 @@ func InHome(ctx context.Context, user string, do func(context.Context) error) er
 	return err
 }
 
-// withRightsOf is InHome for a user, and sets no limit for root, which is "".
-func withRightsOf(ctx context.Context, user string, do func(context.Context) error) error {
-	if user == "" {
-		return do(ctx)
-	}
-	return InHome(ctx, user, do)
-}
-
 // HomeTimeout is the timeout for home directories, which may be on a file server.
 const HomeTimeout = 15 * time.Second

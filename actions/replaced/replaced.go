@@ -3,7 +3,6 @@ package replaced
 import (
 	"context"
 	"fmt"
-	"iter"
 	"maps"
 	"path"
 	"slices"
@@ -12,10 +11,9 @@ import (
 
 	"certbook/actions/internal/hostio/record"
 	"certbook/engine"
-	"certbook/schema/display"
 )
 
-// File is a file that a run has replaced, created or removed.
+// File is a file that a run has replaced, created or removed. It is how other programs see a history in the record.
 type File struct {
 	Path      string
 	Run       string // the first one that has replaced it
@@ -43,7 +41,7 @@ type batch struct {
 func fileOf(h record.History) File {
 	last := h.Last()
 	return File{
-		Path: h.Name, Run: path.Base(path.Dir(h.Base.Dir)), User: h.Base.User, Saved: h.Source,
+		Path: h.Name, Run: h.Base.Run(), User: h.Base.User, Saved: h.Source,
 		Old: h.Want.Word(), New: last.New.Word(), SavedHash: stateOf(h.Saved), Now: stateOf(h.Now.Entry),
 		Last:    batch{last.Time, last.Old.Word(), last.Copy()},
 		History: &h,
@@ -63,6 +61,7 @@ func (f File) history() record.History {
 		return *f.History
 	}
 	h := record.History{Name: f.Path, Source: f.Saved, Want: record.ParseWord(f.Old), Saved: record.ParseWord(f.SavedHash)}
+	h.Base = record.Change{User: f.User, IsFirstWrite: true}
 	h.Now = record.Found{Path: f.Path, Entry: record.ParseWord(f.Now)}
 	if h.Want.Kind == record.Link {
 		h.Want.Content = h.Saved.Content
@@ -83,27 +82,7 @@ func (f File) Untouched() bool {
 
 // Verify returns an error if the old version is not what the run has saved. logged are the hashes in
 // its log, by path.
-func (f File) Verify(logged map[string]string) error {
-	h := f.history()
-	switch {
-	case !f.matches(logged):
-		return fmt.Errorf("%s: the stored hash does not match the run's log", f.Path)
-	case h.Want.Kind == record.Link && h.Saved.Kind != record.Link:
-		return fmt.Errorf("%s: its old version %s is not a symbolic link", f.Path, f.Saved)
-	case !h.HasIntactCopy():
-		return display.Errorf("%s: its old version %s is missing or was altered", f.Path, f.Saved)
-	}
-	return nil
-}
-
-// matches reports whether the record agrees with the log. That only has the hash from before the first write to a name.
-func (f File) matches(logged map[string]string) bool {
-	hash, isLogged := logged[f.Path]
-	if !isLogged || hash == engine.Withheld || hash == f.Old {
-		return true
-	}
-	return f.History != nil && !f.History.Base.IsFirstWrite
-}
+func (f File) Verify(logged map[string]string) error { return f.history().Verify(logged) }
 
 // Secret reports whether a version of the file may hold a secret: the log says so, or has ended
 // before it could.
@@ -127,50 +106,16 @@ func ReadAll(ctx context.Context, p engine.Probe, runs []string) ([]File, error)
 	if err != nil {
 		return nil, fmt.Errorf("files that run %s has replaced: %w", strings.Join(runs, ", "), err)
 	}
+	histories, err := record.AllHistories(ctx, p, InHome, changes)
 	var files []File
-	for user, own := range byUser(changes) {
-		err := withRightsOf(ctx, user, func(ctx context.Context) error {
-			histories, err := record.Histories(ctx, p, own)
-			for _, h := range histories {
-				files = append(files, fileOf(h))
-			}
-			return err
-		})
-		if err != nil && user == "" {
-			return nil, err
+	for _, h := range histories {
+		f := fileOf(h)
+		if h.Err != nil {
+			f.Now, f.History, f.Err = "", nil, h.Err
 		}
-		if err != nil {
-			files = append(files, unreadable(own, err)...)
-		}
+		files = append(files, f)
 	}
-	return files, ctx.Err()
-}
-
-// unreadable returns the files of some changes in a home directory that cannot be read.
-func unreadable(changes []record.Change, why error) (files []File) {
-	for _, c := range changes {
-		if !slices.ContainsFunc(files, func(f File) bool { return f.Path == c.Name }) {
-			f := fileOf(record.History{Changes: []record.Change{c}, Name: c.Name, Want: c.Old, Base: c, Source: c.Copy(), Saved: c.Old})
-			f.Now, f.History, f.Err = "", nil, why
-			files = append(files, f)
-		}
-	}
-	return files
-}
-
-// byUser yields the changes that were made with the rights of each user, those of root first.
-func byUser(changes []record.Change) iter.Seq2[string, []record.Change] {
-	own := map[string][]record.Change{}
-	for _, c := range changes {
-		own[c.User] = append(own[c.User], c)
-	}
-	return func(yield func(string, []record.Change) bool) {
-		for _, user := range slices.Sorted(maps.Keys(own)) {
-			if !yield(user, own[user]) {
-				return
-			}
-		}
-	}
+	return files, err
 }
 
 // LastWriter returns the run that wrote the current version of all these files, "" if there is none.
@@ -200,20 +145,9 @@ func LastWriter(ctx context.Context, p engine.Probe, files []File) (run string, 
 // Restore returns the files of all users to their state before a run, and saves the current
 // ones in dir. A failure in a home directory is no error: it is returned in homes, by user.
 func Restore(ctx context.Context, h engine.Host, files []File, dir string) (homes map[string]error, err error) {
-	pending := map[string][]record.History{}
+	var histories []record.History
 	for _, f := range files {
-		if !f.Restored() {
-			pending[f.User] = append(pending[f.User], f.history())
-		}
+		histories = append(histories, f.history())
 	}
-	homes = map[string]error{}
-	for _, user := range slices.Sorted(maps.Keys(pending)) { // "" is the first
-		failure := withRightsOf(ctx, user, func(ctx context.Context) error { return record.Restore(ctx, h, user, dir, pending[user]) })
-		if user == "" {
-			err = failure
-		} else if failure != nil {
-			homes[user] = failure
-		}
-	}
-	return homes, err
+	return record.RestoreAll(ctx, h, InHome, dir, histories)
 }

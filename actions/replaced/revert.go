@@ -47,8 +47,9 @@ type reversal struct {
 
 func (r reversal) undo(ctx context.Context, changes []record.Change) error {
 	var errs []error
-	for user, own := range byUser(changes) {
-		errs = append(errs, withRightsOf(ctx, user, func(ctx context.Context) error { return r.undoAs(ctx, user, own) }))
+	for user, own := range record.ByUser(changes) {
+		undo := func(ctx context.Context) error { return r.undoAs(ctx, user, own) }
+		errs = append(errs, record.InHome(InHome).Do(ctx, user, undo))
 	}
 	return errors.Join(errs...)
 }
@@ -76,7 +77,7 @@ func (r reversal) objection(h record.History) string {
 	if h.Conflict {
 		return record.ObjectToConflict(h)
 	}
-	if fileOf(h).Verify(r.logged) != nil {
+	if h.Verify(r.logged) != nil {
 		return display.Message("its old version is missing or was altered")
 	}
 	return ""

@@ -13,10 +13,11 @@ import (
 
 // choose returns the files that the rollback restores or has restored, and what it says about the others. An error
 // means that it must not begin.
-func (a *UndoRun) choose(ctx context.Context, p engine.Probe) (files []replaced.File, res engine.Result, err error) {
+func (a *UndoRun) choose(ctx context.Context, p engine.Probe) (files []record.History, res engine.Result, err error) {
 	if files, err = a.read(ctx, p); err != nil {
 		return nil, res, err
 	}
+	res.Done = a.restored(files)
 	if files, err = a.review(ctx, p, "", files, &res); err != nil {
 		return nil, res, err
 	}
@@ -34,9 +35,9 @@ func (a *UndoRun) choose(ctx context.Context, p engine.Probe) (files []replaced.
 	var pending []record.History
 	var names []string
 	for _, f := range files {
-		if !f.Restored() {
-			pending = append(pending, *f.History)
-			names = append(names, f.Path)
+		if !f.IsRestored() {
+			pending = append(pending, f)
+			names = append(names, f.Name)
 		}
 	}
 	keptIn := engine.ReplacedDir // A plan has another ID than the run that follows it.
@@ -44,6 +45,9 @@ func (a *UndoRun) choose(ctx context.Context, p engine.Probe) (files []replaced.
 		keptIn = a.files.Dir
 	}
 	res.Warnings = append(res.Warnings, record.Overwrites(pending, keptIn)...)
+	if a.Force { // The files include what killed commands have changed.
+		return files, res, nil
+	}
 	for _, run := range a.runs() {
 		unknown, err := record.Unwatched(ctx, p, path.Join(engine.ReplacedDir, run, "*"), names)
 		if err != nil {
@@ -55,11 +59,11 @@ func (a *UndoRun) choose(ctx context.Context, p engine.Probe) (files []replaced.
 }
 
 // review leaves out the files of one user that have to stay, and adds the reasons to a result.
-func (a *UndoRun) review(ctx context.Context, p engine.Probe, user string, files []replaced.File, res *engine.Result) ([]replaced.File, error) {
+func (a *UndoRun) review(ctx context.Context, p engine.Probe, user string, files []record.History, res *engine.Result) ([]record.History, error) {
 	var histories []record.History
 	for _, f := range files {
-		if f.User == user {
-			histories = append(histories, *f.History)
+		if f.User() == user {
+			histories = append(histories, f)
 		}
 	}
 	review, err := record.NewReview(ctx, p, histories, a.objection)
@@ -68,7 +72,7 @@ func (a *UndoRun) review(ctx context.Context, p engine.Probe, user string, files
 	}
 	res.Findings = append(res.Findings, review.Findings...)
 	res.Warnings = append(res.Warnings, review.Warnings...)
-	return slices.DeleteFunc(files, func(f replaced.File) bool { return f.User == user && review.Stays(*f.History) }), nil
+	return slices.DeleteFunc(files, func(f record.History) bool { return f.User() == user && review.Stays(f) }), nil
 }
 
 // rootsHome is the only home directory whose files the record has without a user.
@@ -86,12 +90,12 @@ func (a *UndoRun) objection(h record.History) string {
 }
 
 // reviewHomes is review for the files in home directories. Nothing there can make it fail.
-func (a *UndoRun) reviewHomes(ctx context.Context, p engine.Probe, files []replaced.File, res *engine.Result) ([]replaced.File, error) {
+func (a *UndoRun) reviewHomes(ctx context.Context, p engine.Probe, files []record.History, res *engine.Result) ([]record.History, error) {
 	files, notRestored, err := a.passOver(ctx, p, files)
 	res.Findings = append(res.Findings, notRestored...)
 	users := map[string]bool{}
 	for _, f := range files {
-		users[f.User] = true
+		users[f.User()] = true
 	}
 	delete(users, "")
 	for _, user := range slices.Sorted(maps.Keys(users)) {

@@ -35,7 +35,7 @@ type UndoRun struct {
 	clock     node.Clock            // the host's, when it was last checked
 	files     issue.Files
 	homes     map[string]error  // why the files of a user could not be restored
-	before    []replaced.File   // the files before Apply
+	before    []record.History  // the files before Apply
 	written   map[string]string // what Apply has restored on the host, as engine.Attempt.Replaced
 	fetched   []engine.Change   // what Apply has restored on the controller
 	workspace engine.Workspace
@@ -66,7 +66,9 @@ files are saved in the same way, so the rollback itself can be rolled back.
 Unless forced, it does not restore certificates that have expired in the
 meantime, or overwrite files that were changed since the run. It never restores an
 old version that was altered. If the run was interrupted, it first cleans up like
-repair-run. Afterwards, restart processes that still use the newer certificates.
+repair-run. If forced, it also undoes what has changed in a backed-up directory
+since a killed command began. Afterwards, restart processes that still use the
+newer certificates.
 
 Even if forced, it restores nothing if another host would then refuse this one or be
 refused by it, if a key that a rotation has dropped would be trusted again, or if
@@ -107,21 +109,29 @@ func (a *UndoRun) logged(run string) map[string]string {
 }
 
 // secret reports whether a file may have held a secret in any attempt.
-func (a *UndoRun) secret(f replaced.File) bool {
-	return f.Secret(a.logged(f.Run)) || slices.ContainsFunc(a.runs(), func(run string) bool { return a.logged(run)[f.Path] == engine.Withheld })
+func (a *UndoRun) secret(f record.History) bool {
+	isWithheld := func(run string) bool { return a.logged(run)[f.Name] == engine.Withheld }
+	return a.logged(f.Base.Run())[f.Name] == "" || slices.ContainsFunc(a.runs(), isWithheld)
 }
 
 // read returns the files that the attempts have replaced.
-func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]replaced.File, error) {
-	files, err := replaced.ReadAll(ctx, p, a.runs())
+func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]record.History, error) {
+	changes, err := record.OfRuns(ctx, p, a.runs())
+	if err == nil && a.Force {
+		changes, err = record.WithCutOff(ctx, p, a.runs(), changes)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("files that run %s has replaced: %w", strings.Join(a.runs(), ", "), err)
+	}
+	files, err := record.AllHistories(ctx, p, replaced.InHome, changes)
 	if err != nil {
 		return nil, err
 	}
 	for i, run := range a.runs() {
-		isOfRun := func(c record.Change) bool { return path.Base(path.Dir(c.Dir)) == run }
-		kept := func(f replaced.File) bool {
-			hasChange := f.Run == run || f.History != nil && slices.ContainsFunc(f.History.Changes, isOfRun)
-			return hasChange || a.logged(run)[f.Path] != "" && slices.Contains(a.runs()[:i], f.Run)
+		isOfRun := func(c record.Change) bool { return c.Run() == run }
+		kept := func(f record.History) bool {
+			hasChange := slices.ContainsFunc(f.Changes, isOfRun)
+			return hasChange || a.logged(run)[f.Name] != "" && slices.Contains(a.runs()[:i], f.Base.Run())
 		}
 		if len(a.logged(run)) > 0 && !slices.ContainsFunc(files, kept) {
 			return nil, fmt.Errorf("cannot undo the run: its files in %s have been removed (keep_for and keep_backups say how long they are kept)", path.Join(engine.ReplacedDir, run))
@@ -140,20 +150,16 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		return engine.Result{Findings: a.clock.Findings()}, err
 	}
 	for _, f := range files {
-		hash := f.Old
 		if a.secret(f) {
-			hash = engine.Withheld
-			a.workspace.Withhold(f.Path)
-			a.workspace.Withhold(f.History.Now.Path)
+			a.workspace.Withhold(f.Name)
+			a.workspace.Withhold(f.Now.Path)
 		}
-		if !f.Restored() {
+		if !f.IsRestored() {
 			to := "restored"
-			if f.Old == "-" {
+			if f.Want.Kind == record.Absent {
 				to = "removed"
 			}
-			res.Changes = append(res.Changes, engine.Change{Subject: f.Path, Path: f.Path, From: "from run " + a.Run, To: to, Why: "to the state before run " + a.Run})
-		} else if a.hasRestored(f) {
-			res.Done = append(res.Done, engine.Change{Subject: f.Path, To: "restored", After: map[string]string{"sha256": hash}})
+			res.Changes = append(res.Changes, engine.Change{Subject: f.Name, Path: f.Name, From: "from run " + a.Run, To: to, Why: "to the state before run " + a.Run})
 		}
 	}
 	restores := len(res.Changes) > 0
@@ -170,15 +176,27 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	return res, nil
 }
 
-// hasRestored reports whether Apply has changed a file. An earlier rollback may have restored it already.
-func (a *UndoRun) hasRestored(f replaced.File) bool {
-	return slices.ContainsFunc(a.before, func(was replaced.File) bool { return was.History.Now.Path == f.History.Now.Path && !was.Restored() })
+// restored returns what Apply has done. files is all that the record has now. It lacks what only a killed command has
+// changed, once that is as before.
+func (a *UndoRun) restored(files []record.History) (done []engine.Change) {
+	for _, was := range a.before {
+		isPending := func(f record.History) bool { return f.Name == was.Name && !f.IsRestored() }
+		if was.IsRestored() || slices.ContainsFunc(files, isPending) {
+			continue
+		}
+		hash := was.Want.Word()
+		if a.secret(was) {
+			hash = engine.Withheld
+		}
+		done = append(done, engine.Change{Subject: was.Name, To: "restored", After: map[string]string{"sha256": hash}})
+	}
+	return done
 }
 
 // checkRules returns an error if the rollback would do harm that no force permits. It comes before judge,
 // which would advise force. Old versions that were altered are left to judge, who never restores them.
-func (a *UndoRun) checkRules(ctx context.Context, p engine.Probe, files []replaced.File) error {
-	altered := func(f replaced.File) bool { return !f.Restored() && f.Verify(a.logged(f.Run)) != nil }
+func (a *UndoRun) checkRules(ctx context.Context, p engine.Probe, files []record.History) error {
+	altered := func(f record.History) bool { return !f.IsRestored() && f.Verify(a.logged(f.Base.Run())) != nil }
 	if slices.ContainsFunc(files, altered) {
 		return nil
 	}
@@ -186,28 +204,28 @@ func (a *UndoRun) checkRules(ctx context.Context, p engine.Probe, files []replac
 }
 
 // judge verifies the old versions, and checks that they may be restored.
-func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []replaced.File) (err error) {
+func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []record.History) (err error) {
 	if a.clock, err = node.ReadClock(ctx, p, a.now); err != nil {
 		return err
 	}
 	now := a.clock.Latest()
 	var problems []string
 	var saved, restored []string
-	var changed []replaced.File
+	var changed []record.History
 	for _, f := range files {
-		switch altered := f.Verify(a.logged(f.Run)); {
-		case f.Restored():
+		switch altered := f.Verify(a.logged(f.Base.Run())); {
+		case f.IsRestored():
 			continue
 		case altered != nil:
 			problems = append(problems, altered.Error())
-		case f.User != "": // see passOver
+		case f.User() != "": // see passOver
 			continue
-		case !f.Untouched() && !a.Force:
+		case f.Conflict && !a.Force:
 			changed = append(changed, f)
 		}
-		restored = append(restored, f.Path)
-		if record.ParseWord(f.Old).Kind == record.File && !f.History.Base.IsRegenerated {
-			saved = append(saved, f.Saved)
+		restored = append(restored, f.Name)
+		if f.Want.Kind == record.File && !f.Base.IsRegenerated {
+			saved = append(saved, f.Source)
 		}
 	}
 	if len(changed) > 0 {
@@ -233,12 +251,20 @@ func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []replaced.Fi
 }
 
 // changedSince says that files were changed since the run, and by which other run.
-func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []replaced.File) (string, error) {
-	what := files[0].Path + " was"
+func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []record.History) (string, error) {
+	what := files[0].Name + " was"
 	if len(files) > 1 {
 		what = display.Count(len(files), "file") + " were"
 	}
-	later, err := replaced.LastWriter(ctx, p, files)
+	var present []replaced.File
+	for _, f := range files {
+		file := replaced.File{Path: f.Name}
+		if f.Now.Kind != record.Link { // The first line of a change does not tell one link from another.
+			file.Now = f.Now.Word()
+		}
+		present = append(present, file)
+	}
+	later, err := replaced.LastWriter(ctx, p, present)
 	if err != nil || later == "" || slices.Contains(a.runs(), later) {
 		return what + " changed since the run" + such(files) + display.Message("; use --force to restore the old version anyway, and to keep a copy of the present one"), err
 	}
@@ -250,33 +276,33 @@ func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []repl
 }
 
 // such names the files if there are several.
-func such(files []replaced.File) string {
+func such(files []record.History) string {
 	if len(files) == 1 {
 		return ""
 	}
 	var names []string
 	for _, f := range files {
-		names = append(names, f.Path)
+		names = append(names, f.Name)
 	}
 	return ": " + record.Names(names)
 }
 
 // passOver leaves out files in home directories that cannot be restored, and reports why:
 // users who change their own files must not block a rollback.
-func (a *UndoRun) passOver(ctx context.Context, p engine.Probe, files []replaced.File) (rest []replaced.File, found []engine.Finding, err error) {
+func (a *UndoRun) passOver(ctx context.Context, p engine.Probe, files []record.History) (rest []record.History, found []engine.Finding, err error) {
 	for _, f := range files {
-		why := a.homes[f.User]
+		why := a.homes[f.User()]
 		switch {
-		case f.User == "" || f.Err == nil && f.Restored():
+		case f.User() == "" || f.IsRestored():
 			why = nil
 		case why != nil:
 		case f.Err != nil:
 			why = f.Err
 		case a.Force:
-		case !f.Untouched():
+		case f.Conflict:
 			why = errors.New(display.Message("it was changed since the run"))
-		case f.Old != "-":
-			expired, err := replaced.Expired(ctx, p, []string{f.Saved}, nil, a.clock.Latest())
+		case f.Want.Kind != record.Absent:
+			expired, err := replaced.Expired(ctx, p, []string{f.Source}, nil, a.clock.Latest())
 			if err != nil {
 				return nil, nil, err
 			}
@@ -288,11 +314,11 @@ func (a *UndoRun) passOver(ctx context.Context, p engine.Probe, files []replaced
 			rest = append(rest, f)
 			continue
 		}
-		cure := display.Message("check whether %s needs it", f.User)
-		if f.Old != "-" {
-			cure += "; " + display.Message("its old version is %s", f.Saved)
+		cure := display.Message("check whether %s needs it", f.User())
+		if f.Want.Kind != record.Absent {
+			cure += "; " + display.Message("its old version is %s", f.Source)
 		}
-		found = append(found, engine.Finding{What: display.Message("%s is not restored: %v", f.Path, why), Cure: cure})
+		found = append(found, engine.Finding{What: display.Message("%s is not restored: %v", f.Name, why), Cure: cure})
 	}
 	return rest, found, nil
 }
@@ -320,8 +346,8 @@ func (a *UndoRun) Apply(ctx context.Context, h engine.Host) error {
 	}
 	a.written = map[string]string{}
 	for _, f := range files {
-		if f.User == "" && !f.Restored() {
-			a.written[f.Path] = engine.Withheld
+		if f.User() == "" && !f.IsRestored() {
+			a.written[f.Name] = engine.Withheld
 		}
 	}
 	return a.undoOnController(ctx, h)

@@ -9,7 +9,6 @@ import (
 
 	"certbook/actions/kube"
 	"certbook/actions/node"
-	"certbook/actions/replaced"
 	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
@@ -51,8 +50,7 @@ func TestHardLinksAreRenewedAndRestored(t *testing.T) {
 		require.Equal(t, want.Raw, b.installed(cert, key).Raw)
 		require.True(t, b.linked(r.Path, cert) && b.linked(r.KeyPath, key))
 	}
-	files, err := replaced.Read(t.Context(), b.Host, benchWorkspace.Run)
-	require.NoError(t, err)
+	files := replacedBy(t, b.Host, benchWorkspace.Run)
 	rollback := engine.Workspace{Run: "20260102T000000Z-1", Step: "undo"}
 	_, err = (&Files{Dir: rollback.Replaced()}).Rollback(t.Context(), b.Host, files)
 	follows(r.Leaf(), err)

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/credentials/clustertest"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/node/nodetest"
-	"certbook/actions/replaced"
 	"certbook/engine"
 
 	"github.com/stretchr/testify/assert"
@@ -33,9 +33,11 @@ func installPeer(t *testing.T, f *Files, h *clustertest.Host, pair nodetest.Pair
 	return f.InstallAll(t.Context(), h, []engine.Copy{{Src: "/new.crt", Dst: peerCert}, {Src: "/new.key", Dst: peerKey}})
 }
 
-func replacedByRunOne(t *testing.T, h engine.Host) []replaced.File {
+func replacedBy(t *testing.T, h engine.Host, run string) []record.History {
 	t.Helper()
-	files, err := replaced.Read(t.Context(), h, "one")
+	changes, err := record.OfRuns(t.Context(), h, []string{run})
+	require.NoError(t, err)
+	files, err := record.Histories(t.Context(), h, changes)
 	require.NoError(t, err)
 	return files
 }
@@ -128,7 +130,7 @@ func TestRollbackAfterARotation(t *testing.T) {
 	old, renewed := m1.Text(peerCert), c.Leaf(c.Etcd, "m1")
 	require.NoError(t, installPeer(t, filesOfRun("one"), m1, renewed))
 
-	_, err := filesOfRun("two").Rollback(ctx, m1, replacedByRunOne(t, m1))
+	_, err := filesOfRun("two").Rollback(ctx, m1, replacedBy(t, m1, "one"))
 	require.NoError(t, err)
 	assert.Equal(t, old, m1.Text(peerCert))
 	require.NoError(t, RevertStep(ctx, m1, engine.Attempt{Workspace: engine.Workspace{Run: "two", Step: "step"}}))
@@ -138,7 +140,7 @@ func TestRollbackAfterARotation(t *testing.T) {
 	rotated := c.Leaf(fresh, "m1")
 	m1.PutPair(clustertest.PKI+"etcd/ca", fresh)
 	m1.PutPair(clustertest.PKI+"etcd/peer", rotated)
-	_, err = filesOfRun("three").Rollback(ctx, m1, replacedByRunOne(t, m1))
+	_, err = filesOfRun("three").Rollback(ctx, m1, replacedBy(t, m1, "one"))
 	require.ErrorContains(t, err, "this host would no longer accept its own "+peerCert)
 	assert.Equal(t, string(rotated.CertPEM()), m1.Text(peerCert))
 }
@@ -149,10 +151,10 @@ func TestExpiredCertificatesOnlyComeBackInAStoppedCluster(t *testing.T) {
 	m2.PutAPIServer("--tls-cert-file=" + clustertest.PKI + "apiserver.crt")
 	m1.PutPair(clustertest.PKI+"etcd/peer", nodetest.Issue(t, &c.Etcd, "m1", time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)))
 	require.NoError(t, installPeer(t, filesOfRun("one"), m1, c.Leaf(c.Etcd, "m1")))
-	require.NoError(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)))
+	require.NoError(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")))
 
 	m2.Runs = true
-	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)), "it or its CA would have expired")
+	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")), "it or its CA would have expired")
 }
 
 func TestRollbackMayOnlyLeaveTheStageThatItsRunHasMade(t *testing.T) {
@@ -160,10 +162,10 @@ func TestRollbackMayOnlyLeaveTheStageThatItsRunHasMade(t *testing.T) {
 	m1, fresh := c.Master("m1"), c.Successor(c.Etcd)
 	both := append(c.Etcd.CertPEM(), fresh.CertPEM()...)
 	require.NoError(t, filesOfRun("one").Write(t.Context(), m1, etcdCert, both, engine.FileOptions{}))
-	require.NoError(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)))
+	require.NoError(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")))
 
 	m1.Put(etcdCert, c.Etcd.CertPEM(), c.Successor(c.Etcd).CertPEM())
-	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)), "would lose what a later rotation has done")
+	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")), "would lose what a later rotation has done")
 }
 
 func TestRollbackFollowsTheKubeletsLink(t *testing.T) {
@@ -173,15 +175,18 @@ func TestRollbackFollowsTheKubeletsLink(t *testing.T) {
 	older := c.Leaf(c.CA, "system:node:w1")
 	w1.Put(dir+"older.pem", older.CertPEM(), older.KeyPEM(t))
 	w1.Put("/saved.pem", older.CertPEM(), older.KeyPEM(t))
-	created := replaced.File{Path: dir + "kubelet-client-1.pem", Old: "-", New: "x", Now: "x"}
-	removed := replaced.File{Path: dir + "gone.pem", Saved: "/saved.pem", Old: "x", New: "-", Now: "-"}
-	inHome := replaced.File{Path: clustertest.PKI + "ca.crt", User: "ann", Old: "-", New: "x", Now: "x"}
-	unchanged := replaced.File{Path: clustertest.PKI + "ca.crt", Saved: "/none", Old: "x", New: "y", Now: "x"}
+	file := record.Found{Entry: record.Entry{Kind: record.File, Content: "x"}}
+	created := record.History{Name: dir + "kubelet-client-1.pem", Now: file}
+	removed := record.History{Name: dir + "gone.pem", Source: "/saved.pem", Want: file.Entry}
+	inHome := record.History{Name: clustertest.PKI + "ca.crt", Base: record.Change{User: "ann"}, Now: file}
+	unchanged := record.History{Name: clustertest.PKI + "ca.crt", Source: "/none", Want: file.Entry, Now: file}
 	for target, exists := range map[string]bool{
 		"older.pem": true, dir + "older.pem": true, w1.At(dir + "older.pem"): true, "gone.pem": true, "none.pem": false,
 	} {
-		link := replaced.File{Path: clustertest.KubeletPEM, Old: "link", New: "link", SavedHash: "link " + target, Now: "link kubelet-client-1.pem"}
-		err := CheckRollback(t.Context(), w1, []replaced.File{link, created, removed, inHome, unchanged})
+		old := record.Entry{Kind: record.Link, Content: target}
+		link := record.History{Name: clustertest.KubeletPEM, Want: old, Saved: old}
+		link.Now.Entry = record.Entry{Kind: record.Link, Content: "kubelet-client-1.pem"}
+		err := CheckRollback(t.Context(), w1, []record.History{link, created, removed, inHome, unchanged})
 		assert.Equal(t, exists, err == nil, "%s: %v", target, err)
 	}
 }
@@ -208,9 +213,9 @@ func TestRollbackGivesNoServiceARevokedKey(t *testing.T) {
 	const copyOfCA = "/etc/service/ca.crt"
 	m1.Put(copyOfCA, c.Etcd.CertPEM())
 	require.NoError(t, filesOfRun("one").Write(t.Context(), m1, copyOfCA, fresh.CertPEM(), engine.FileOptions{}))
-	require.NoError(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)))
+	require.NoError(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")))
 
 	order := pki.KeyOrder("").Towards(clustertest.KeyID(c.Etcd), clustertest.KeyID(fresh)).FinishedWith(clustertest.KeyID(fresh))
 	c.Master("m2").Put(pki.OrderFile(pki.EtcdCA), []byte(order))
-	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)), "a key of etcd-ca that a rotation has revoked")
+	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")), "a key of etcd-ca that a rotation has revoked")
 }

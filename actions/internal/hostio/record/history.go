@@ -3,8 +3,10 @@ package record
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // History is what has happened to one entry, and what a rollback can do about it.
@@ -12,6 +14,7 @@ type History struct {
 	Changes []Change // oldest first
 	Name    string   // the path by which the user knows the entry
 	Now     Found
+	Err     error // why an entry in a home directory cannot be read
 
 	// Want is what a rollback puts there, and Base is the change that has saved it. With a conflict, they say what a
 	// forced rollback does.
@@ -103,7 +106,8 @@ func (h *History) decide() {
 	}
 	changes := h.Changes[final:]
 	want, left := Undo(changes, h.Now.Entry)
-	if left == len(changes) {
+	isEditedBeforeCutOff := 0 < left && left < len(changes) && changes[left].isAssumed
+	if left == len(changes) || isEditedBeforeCutOff {
 		h.Conflict = true
 		want, left = changes[0].Old, 0
 	}
@@ -122,10 +126,29 @@ func (h History) label() string {
 }
 
 // IsRestored reports whether the entry is as a rollback would leave it.
-func (h History) IsRestored() bool { return !h.Conflict && h.Now.Entry == h.Want }
+func (h History) IsRestored() bool { return h.Err == nil && !h.Conflict && h.Now.Entry == h.Want }
 
 // Last returns the latest change.
 func (h History) Last() Change { return h.Changes[len(h.Changes)-1] }
+
+// User returns the user in whose home directory the entry is, or "".
+func (h History) User() string { return h.Base.User }
+
+// Verify returns an error if the copy is not what the run has saved. logged has the hashes in its log, by path. The log
+// only has the hash from before the first write to a name.
+func (h History) Verify(logged map[string]string) error {
+	hash, isLogged := logged[h.Name]
+	isComparable := isLogged && hash != engine.Withheld && h.Base.IsFirstWrite
+	switch {
+	case isComparable && hash != h.Want.Word():
+		return fmt.Errorf("%s: the stored hash does not match the run's log", h.Name)
+	case h.Want.Kind == Link && h.Saved.Kind != Link:
+		return fmt.Errorf("%s: its old version %s is not a symbolic link", h.Name, h.Source)
+	case !h.HasIntactCopy():
+		return display.Errorf("%s: its old version %s is missing or was altered", h.Name, h.Source)
+	}
+	return nil
+}
 
 // HasIntactCopy reports whether the wanted entry needs no copy, or has one with the recorded content.
 func (h History) HasIntactCopy() bool {

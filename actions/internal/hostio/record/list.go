@@ -58,10 +58,16 @@ type Change struct {
 
 	// Holds is set if the new entry may be all that is left of a file that the backup leaves out.
 	Holds Departure
+
+	isAssumed bool   // see WithCutOff
+	copyAt    string // where the old entry is saved, if that is not below Dir
 }
 
+// Run returns the run in whose directory the change is.
+func (c Change) Run() string { return path.Base(path.Dir(c.Dir)) }
+
 // Copy returns the path at which the old entry is saved.
-func (c Change) Copy() string { return copyIn(c.Dir, c.Name, c.Old.Kind) }
+func (c Change) Copy() string { return cmp.Or(c.copyAt, copyIn(c.Dir, c.Name, c.Old.Kind)) }
 
 // copyIn returns the path of an entry's copy below dir. That of a directory is an empty one with its attributes.
 func copyIn(dir, name string, kind Kind) string {

@@ -1,6 +1,7 @@
 package record_test
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/node/nodetest"
 	"certbook/actions/replaced"
+	"certbook/actions/undo"
 	"certbook/engine"
 )
 
@@ -288,4 +290,28 @@ func TestTheDirectoriesOfTheControllerMayMove(t *testing.T) {
 		require.NoError(t, in("/new").Revert(t.Context(), step))
 		require.Equal(t, "mine", nodetest.Text(t, top+"/file"))
 	}
+}
+
+func TestForceUndoesAKilledCommand(t *testing.T) {
+	s := newSite(t, "/srv/emptied", "/srv/edited", "/srv/removed", "/srv/dir/file", "/srv/ca.key")
+	s.backUp("/srv", "**/ca.key")
+	s.shell("printf theirs >edited; rm removed")
+	ctx, kill := context.WithCancel(t.Context())
+	_, err := record.Watch(ctx, s.host, "command", s.steps, func() {
+		s.shell(": >emptied; printf command >edited; touch new; rm -r dir; mv ca.key renamed")
+		kill()
+	})
+	require.Error(t, err)
+
+	rollback := undo.UndoRunSpec(time.Now).New(engine.Workspace{Run: "two", Step: "undo"}).(*undo.UndoRun)
+	rollback.Run = "run"
+	res, err := rollback.Check(t.Context(), s.host)
+	require.NoError(t, err)
+	require.Empty(t, res.Changes)
+	require.Regexp(t, "was cut off.*with --force", res.Findings)
+
+	rollback.Force = true
+	require.Len(t, nodetest.RunStep(t, rollback, s.host).Done, 5)
+	require.Equal(t, "dir/file:old\nedited:theirs\nemptied:old\nrenamed:old\n", s.shell("grep -r . | sort; test ! -e new"))
+	s.has(engine.ReplacedDir+"/two/undo/srv/edited", "command")
 }

@@ -103,7 +103,7 @@ func (w *watch) begin(ctx context.Context, earlier []engine.Attempt) error {
 
 		own := maps.Clone(w.before)
 		maps.DeleteFunc(own, func(name string, _ Found) bool { return w.guardOf(name) != g })
-		if err := g.backup.saveNewer(ctx, w.host, w.command, g.dir+watching+w.id, own); err != nil {
+		if err := g.backup.saveNewer(ctx, w.host, w.command, g.dir+watching+w.id, own, w.before); err != nil {
 			return err
 		}
 	}
@@ -230,15 +230,20 @@ func (w *watch) readDiffering(ctx context.Context) (differing []Found, err error
 	if err := w.readBackedUp(ctx, after); err != nil {
 		return nil, err
 	}
-	all := maps.Clone(w.before)
+	return differingEntries(w.before, after, func(name string) bool { return w.guardOf(name) != nil }), nil
+}
+
+// differingEntries returns the watched entries of after that are not as in before, sorted by path.
+func differingEntries(before, after map[string]Found, isWatched func(string) bool) (differing []Found) {
+	all := maps.Clone(before)
 	maps.Copy(all, after)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if entry := after[name]; entry.Entry != w.before[name].Entry && w.guardOf(name) != nil {
+		if entry := after[name]; entry.Entry != before[name].Entry && isWatched(name) {
 			entry.Path = name
 			differing = append(differing, entry)
 		}
 	}
-	return differing, nil
+	return differing
 }
 
 // cleanUp removes the temporary copies, and with them the sign that a command is running.

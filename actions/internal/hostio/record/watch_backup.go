@@ -1,10 +1,10 @@
 package record
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -22,6 +22,11 @@ type Backup struct {
 	// These are only set in the directory of a watch.
 	Command string            `json:"command,omitempty"`
 	LeftOut map[string]string `json:"left_out,omitempty"` // by real path: the inodes of the files that are left out
+	Newer   map[string]Entry  `json:"newer,omitempty"`    // by relative path: what differed from the copy before the command
+	Linked  map[string]Inode  `json:"linked,omitempty"`   // by real path: the files that had hard links
+
+	dir   string // the directory with the description
+	order int64  // see Change.Order; that of the beginning of the watch
 }
 
 // DescriptionOf returns the path of the file that describes a backup.
@@ -33,7 +38,7 @@ const (
 	// watching follows the directory of a step in the name of another, which only exists while a command runs.
 	watching = ".watching-"
 
-	// watchedFile is the description of the backup in that directory.
+	// watchedFile is the description of the backup in that directory. The lines of a list follow it, for their order.
 	watchedFile = ".certbook-watched"
 )
 
@@ -48,8 +53,12 @@ func readBackups(ctx context.Context, p engine.Probe, pattern string) (backups [
 		if len(data) == 0 { // The run was killed before it could write the file.
 			continue
 		}
-		var backup Backup
-		if err := json.Unmarshal(data, &backup); err != nil {
+		backup := Backup{dir: path.Dir(f.Path), order: f.ModTime.UnixNano()}
+		description, list, _ := bytes.Cut(data, []byte("\n"))
+		for _, beginning := range parseList(backup.dir, list) {
+			backup.order = beginning.Order
+		}
+		if err := json.Unmarshal(description, &backup); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Path, err)
 		}
 		backups = append(backups, backup)
@@ -112,8 +121,8 @@ func addByPath(entries, more map[string]Found) {
 }
 
 // saveNewer copies the entries into dir that have changed since the backup. If the command changes one of them too,
-// a rollback has to bring back this version, and not that of the backup.
-func (b *watchedBackup) saveNewer(ctx context.Context, h engine.Host, command, dir string, entries map[string]Found) error {
+// a rollback has to bring back this version, and not that of the backup. all also has the entries that other steps guard.
+func (b *watchedBackup) saveNewer(ctx context.Context, h engine.Host, command, dir string, entries, all map[string]Found) error {
 	saved, err := Tree(ctx, h, b.Copy, nil)
 	if err != nil {
 		return err
@@ -140,14 +149,34 @@ func (b *watchedBackup) saveNewer(ctx context.Context, h engine.Host, command, d
 		}
 	}
 	b.Command = command
+	b.noteDifferences(saved, all)
 	description, err := json.Marshal(b.Backup)
 	if err != nil {
 		return err
 	}
-	if err := appendTo(ctx, h, dir, watchedFile, string(description)+"\n"); err != nil {
+	if err := appendTo(ctx, h, dir, watchedFile, string(description)+"\n"+Change{Name: "/"}.lines()); err != nil {
 		return err
 	}
 	return copyAll(ctx, h, copies)
+}
+
+// noteDifferences adds to the description what the copy does not tell about the entries before the command.
+func (b *watchedBackup) noteDifferences(saved, entries map[string]Found) {
+	b.Newer = map[string]Entry{".": entries[b.root].Entry}
+	b.Linked = map[string]Inode{}
+	for name := range saved {
+		if entries[path.Join(b.root, name)].Kind == Absent {
+			b.Newer[name] = Entry{}
+		}
+	}
+	for name, entry := range entries {
+		if b.covers(name) && entry.Entry != saved[b.relative(name)].Entry {
+			b.Newer[b.relative(name)] = entry.Entry
+		}
+		if entry.Inode.HasHardLinks() {
+			b.Linked[name] = entry.Inode
+		}
+	}
 }
 
 // IsLog reports whether a file is a log, which a rollback never takes back to its backup.
@@ -163,47 +192,6 @@ func (b *watchedBackup) findOriginal(d *draft, use Use) {
 	if !d.Busy {
 		d.original = b.originals[d.Path]
 	}
-}
-
-// Unwatched returns a finding for each command whose end nobody has seen, if entries differ from the backup that guarded
-// them. Anybody may have changed those since, so no rollback restores them. steps is a pattern for the directories of
-// steps. The entries in restoring are left out, because a rollback is about to change them.
-func Unwatched(ctx context.Context, p engine.Probe, steps string, restoring []string) (findings []engine.Finding, err error) {
-	backups, err := readBackups(ctx, p, path.Join(steps+watching+"*", watchedFile))
-	for _, backup := range backups {
-		names, err := backup.differences(ctx, p)
-		if err != nil {
-			return nil, err
-		}
-		if names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(restoring, name) }); len(names) > 0 {
-			findings = append(findings, engine.Finding{
-				What: display.Message("step %s was cut off, so nobody knows whether it has changed these files, and they stay as they are: %s", backup.Command, Names(names)),
-				Cure: display.Message("compare them with the backup in %s", backup.Copy),
-			})
-		}
-	}
-	return findings, err
-}
-
-// differences returns the paths in the source that are not as in the copy.
-func (b Backup) differences(ctx context.Context, p engine.Probe) (names []string, err error) {
-	live, err := Tree(ctx, p, b.Source, b.LeaveOut)
-	if err != nil {
-		return nil, err
-	}
-	saved, err := Tree(ctx, p, b.Copy, nil)
-	all := maps.Clone(live)
-	maps.Copy(all, saved)
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		old := saved[name].Entry
-		if name == "." { // A backup only has the mode and the owner of the directory itself.
-			old.Attributes = live[name].Attributes
-		}
-		if live[name].Entry != old && !IsLog(name) {
-			names = append(names, path.Join(b.Source, name))
-		}
-	}
-	return names, err
 }
 
 // Names lists paths for a message. It only shortens a list that nobody would read.

@@ -1,0 +1,148 @@
+package record
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// If a run is killed during a command, the directory of the watch stays, and the record lacks what the command has done.
+
+// Unwatched returns a finding for each command whose end nobody has seen, if entries differ from the backup that guarded
+// them. Anybody may have changed those since, so only a forced rollback restores them. steps is a pattern for the
+// directories of steps. The entries in restoring are left out, because a rollback is about to change them.
+func Unwatched(ctx context.Context, p engine.Probe, steps string, restoring []string) (findings []engine.Finding, err error) {
+	backups, err := readBackups(ctx, p, path.Join(steps+watching+"*", watchedFile))
+	for _, backup := range backups {
+		names, err := backup.differences(ctx, p)
+		if err != nil {
+			return nil, err
+		}
+		if names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(restoring, name) }); len(names) > 0 {
+			findings = append(findings, engine.Finding{
+				What: display.Message("step %s was cut off, so nobody knows whether it has changed these files, and they stay as they are: %s", backup.Command, Names(names)),
+				Cure: display.Message("compare them with the backup in %s", backup.Copy) + "; " +
+					display.Message("with --force, a rollback restores them, and keeps copies"),
+			})
+		}
+	}
+	return findings, err
+}
+
+// differences returns the paths in the source that are not as in the copy.
+func (b Backup) differences(ctx context.Context, p engine.Probe) (names []string, err error) {
+	live, err := Tree(ctx, p, b.Source, b.LeaveOut)
+	if err != nil {
+		return nil, err
+	}
+	saved, err := Tree(ctx, p, b.Copy, nil)
+	all := maps.Clone(live)
+	maps.Copy(all, saved)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		old := saved[name].Entry
+		if name == "." { // A backup only has the mode and the owner of the directory itself.
+			old.Attributes = live[name].Attributes
+		}
+		if live[name].Entry != old && !IsLog(name) {
+			names = append(names, path.Join(b.Source, name))
+		}
+	}
+	return names, err
+}
+
+// WithCutOff adds to the changes of some runs those that their killed commands may have made: all that has changed in a
+// backed-up directory since such a command began.
+func WithCutOff(ctx context.Context, p engine.Probe, runs []string, recorded []Change) ([]Change, error) {
+	var assumed []Change
+	for _, run := range runs {
+		backups, err := readBackups(ctx, p, path.Join(engine.ReplacedDir, run, "*"+watching+"*", watchedFile))
+		if err != nil {
+			return nil, err
+		}
+		for _, backup := range backups {
+			changes, err := (&watchedBackup{Backup: backup}).assumeChanges(ctx, p, recorded)
+			if err != nil {
+				return nil, err
+			}
+			assumed = append(assumed, changes...)
+		}
+	}
+	hasCopy := map[string]bool{} // If several backups have an entry, only the watch of one has copied it.
+	for _, c := range assumed {
+		hasCopy[c.Path] = hasCopy[c.Path] || !c.Busy
+	}
+	all := slices.Concat(recorded, slices.DeleteFunc(assumed, func(c Change) bool { return c.Busy && hasCopy[c.Path] }))
+	slices.SortStableFunc(all, byOrder)
+	return all, nil
+}
+
+// assumeChanges returns the changes that the command of one watch may have made.
+func (b *watchedBackup) assumeChanges(ctx context.Context, p engine.Probe, recorded []Change) (changes []Change, _ error) {
+	after := map[string]Found{}
+	if err := b.readSource(ctx, p, after); err != nil {
+		return nil, err
+	}
+	before, err := b.readBefore(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	hasEarlierCopy := map[string]bool{}
+	for _, c := range slices.Backward(recorded) {
+		if c.Order > b.order { // A later step has recorded what the command had left.
+			after[c.Path] = Found{Entry: c.Old, Inode: c.Inode}
+		} else {
+			hasEarlierCopy[c.Path] = true
+		}
+	}
+	differing := differingEntries(before, after, b.covers)
+	holders, err := b.findHolders(ctx, p, before, differing)
+	for _, entry := range differing {
+		old, original := before[entry.Path].Entry, b.originals[entry.Path]
+		wasInUse := old.NeedsCopy() && original == "" && !hasEarlierCopy[entry.Path]
+		changes = append(changes, Change{
+			Order: b.order, Dir: b.dir, Name: path.Join(b.Source, b.relative(entry.Path)), Path: entry.Path,
+			Old: old, New: Entry{Kind: Anything}, Inode: b.Linked[entry.Path], copyAt: original, isAssumed: true,
+			During: b.Command, Backup: b.Copy, Busy: wasInUse || IsLog(entry.Path), Holds: holders[entry.Path],
+		})
+	}
+	return changes, err
+}
+
+// readBefore returns the entries as they were before the command, by their real paths, and finds their originals.
+func (b *watchedBackup) readBefore(ctx context.Context, p engine.Probe) (map[string]Found, error) {
+	saved, err := Tree(ctx, p, b.Copy, nil)
+	if err != nil {
+		return nil, err
+	}
+	if saved["."].Kind != Directory { // Everything would look like a new file of the command.
+		return nil, display.Errorf("%s: its old version %s is missing or was altered", b.Source, b.Copy)
+	}
+	newer, err := Tree(ctx, p, path.Join(b.dir, b.root), nil)
+	entries := map[string]Entry{".": {Kind: Directory, Mode: saved["."].Mode, Owner: saved["."].Owner}}
+	delete(saved, ".") // The copy lacks the other attributes of the source itself.
+	for name, entry := range saved {
+		entries[name] = entry.Entry
+	}
+	for name, entry := range newer { // Release 0.9.0 has only left these copies.
+		if entry.NeedsCopy() && b.Newer == nil {
+			entries[name] = entry.Entry
+		}
+	}
+	maps.Copy(entries, b.Newer)
+
+	before := map[string]Found{}
+	b.originals = map[string]string{}
+	for name, entry := range entries {
+		before[path.Join(b.root, name)] = Found{Entry: entry}
+		for _, copied := range []Found{saved[name], newer[copyIn(".", name, entry.Kind)]} {
+			if entry.hasContentOf(copied.Entry) {
+				b.originals[path.Join(b.root, name)] = copied.Path
+			}
+		}
+	}
+	return before, err
+}
