@@ -120,7 +120,7 @@ func Registry(c Context) engine.Registry {
 		// Backups.
 		"backup-dir":  files.BackupDirSpec(),                   // copies a directory, and verifies the copy
 		"restore-dir": replaced.Saving(files.RestoreDirSpec()), // restores such a copy
-		"prune-kept":  replaced.PruneKeptSpec(),                // removes old backups, which contain private keys
+		"prune-kept":  c.recording(replaced.PruneKeptSpec()),   // removes old backups, which contain private keys
 
 		// New certificates.
 		"renew-certs":          replaced.Saving(renewal.For(renew.RenewCertsSpec())),         // runs the host's kubeadm on copies
@@ -235,6 +235,8 @@ func (c Context) recording(spec engine.Spec) engine.Spec {
 		action := newAction(w)
 		switch action := action.(type) {
 		case *files.CopyFile:
+			action.Controller = controller
+		case *replaced.PruneKept:
 			action.Controller = controller
 		case *undo.UndoRun:
 			action.Controller = controller

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path"
 	"slices"
+	"strings"
 
 	"certbook/schema/display"
 )
@@ -16,6 +17,9 @@ import (
 func (s *stepRun) removeOldRuns(ctx context.Context) (removed, warnings []string) {
 	savesIn, dirs, err := s.findOldRuns(ctx)
 	s.savesIn = savesIn
+	if savesIn == ReplacedDir && s.plan.Run.operation() != s.plan.Run.ID {
+		s.noteOperation(ctx)
+	}
 	if len(dirs) > 0 && err == nil {
 		host := s.recorder()
 		argv := []string{"rm", "-rf", "--"}
@@ -28,6 +32,13 @@ func (s *stepRun) removeOldRuns(ctx context.Context) (removed, warnings []string
 		return nil, []string{oldRunsWarning(err)}
 	}
 	return dirs, nil
+}
+
+// noteOperation tells later runs which attempt this one resumes, so that they keep the files of both.
+func (s *stepRun) noteOperation(ctx context.Context) {
+	run := s.plan.Run
+	note := Command{Argv: []string{"echo", run.Operation}, Stdout: path.Join(ReplacedDir, run.ID, ".certbook-resumes")}
+	_, _ = s.machine().conn.Exec(ctx, note) // The directory is missing if the run has saved nothing on this host.
 }
 
 // endInPlan ends a step that a run would or might apply. It records where the step would save files, and what
@@ -52,6 +63,9 @@ func (s *stepRun) findOldRuns(ctx context.Context) (savesIn string, dirs []strin
 	if s.step.spec.OldRuns == nil || isRollback {
 		return "", nil, nil
 	}
+	if s.followsPruningStep() {
+		return ReplacedDir, nil, nil
+	}
 	run := s.plan.Run
 	savesIn, dirs, err = s.step.spec.OldRuns(ctx, readOnly{s.recorder()}, s.actionAsFarAsKnown(), run.ID, s.play.vars[s.h.name].Vars)
 
@@ -59,10 +73,19 @@ func (s *stepRun) findOldRuns(ctx context.Context) (savesIn string, dirs []strin
 	// directories of all of them. The IDs of runs sort by time.
 	firstRun := run.operation()
 	return savesIn, slices.DeleteFunc(dirs, func(dir string) bool {
-		isNeededForRollback := firstRun <= path.Base(dir) && path.Base(dir) <= run.ID
+		itsRun, _, _ := strings.Cut(strings.TrimPrefix(dir, savesIn+"/"), "/")
+		isNeededForRollback := firstRun <= itsRun && itsRun <= run.ID
 		isTakenByEarlierStep := slices.ContainsFunc(s.h.reports, func(r *StepReport) bool { return slices.Contains(r.Removed, dir) })
 		return isNeededForRollback || isTakenByEarlierStep
 	}), err
+}
+
+// followsPruningStep reports whether an earlier step has removed the replaced files of old runs by the same variables.
+// To look again would compare the whole record with the host once more.
+func (s *stepRun) followsPruningStep() bool {
+	return len(s.step.spec.ReadsVars) > 0 && slices.ContainsFunc(s.h.reports, func(r *StepReport) bool {
+		return r.SavesIn == ReplacedDir && r.Play == s.play.Name && r.On == s.step.On
+	})
 }
 
 // actionAsFarAsKnown returns the step's action, even if a plan could not check the step because it depends on the

@@ -15,6 +15,7 @@ import (
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
+	"certbook/actions/internal/hostio/retention"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
@@ -28,7 +29,7 @@ type BackupDir struct {
 	Src  string `yaml:"src" required:"true" examples:"[/etc/kubernetes]" doc:"the directory to copy"`
 	Dest string `yaml:"dest" required:"true" examples:"[/var/backups/certbook]" doc:"the directory for all backups; the copy is DEST/RUN/SRC, with each / in SRC replaced by @"`
 	Run  string `yaml:"run" default:"${run.id}" doc:"name of the subdirectory for this run; names must sort by time, and an existing backup is never replaced"`
-	Keep int    `yaml:"keep" default:"10" doc:"how many runs' backups to keep, including this one; 0 for no limit"`
+	Keep int    `yaml:"keep" default:"10" doc:"how many backups of src to keep, including this one; 0 for no limit"`
 
 	KeepFor schema.Duration `yaml:"keep_for" default:"90d" doc:"how long to keep backups, which contain private keys; 0 for no limit"`
 
@@ -261,7 +262,11 @@ func oldBackups(ctx context.Context, p engine.Probe, action engine.Action, _ str
 	if a.Dest == "" { // A plan does not know it yet.
 		return "", nil, nil
 	}
-	return replaced.OldRuns(ctx, p, a.runDir(), a.Keep, a.KeepFor.Std())
+	old, err := retention.Find(ctx, p, retention.Request{
+		Limits: record.Limits{Keep: a.Keep, KeepFor: a.KeepFor.Std()},
+		Parent: a.Dest, Run: a.Run, Backup: nameOfBackup(a.Src),
+	})
+	return path.Clean(a.Dest), old.Dirs, err
 }
 
 // Rehearse returns an error if dest cannot take the copy. A plan calls it too.

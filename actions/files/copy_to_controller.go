@@ -11,8 +11,10 @@ import (
 	"syscall"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
+	"certbook/actions/internal/hostio/retention"
 	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -39,12 +41,26 @@ func (a *CopyFile) checkPull(ctx context.Context, p engine.Probe, src source) (r
 		info, err := os.Lstat(a.Dest)
 		a.replacesLink = err == nil && info.Mode()&fs.ModeSymlink != 0
 		res.Changes = []engine.Change{{Subject: a.Dest + " on the controller", Object: fetchedFile, Controller: controller.Abs(a.Dest), From: problem, To: "as in " + a.Src}}
+		for _, old := range a.oldCopies(p) {
+			res.Changes = append(res.Changes, old.Removal())
+		}
 		return nil
 	})
 	if a.replacesLink { // Following it would let whoever has made the link choose a file for root to write.
 		res.Warnings = append(res.Warnings, display.Message("dest: the symbolic link %s on the controller is replaced by a file, and its target stays as it is", a.Dest))
 	}
 	return res, err
+}
+
+// oldCopies returns the old versions of dest that are removed when it is written.
+func (a *CopyFile) oldCopies(p engine.Probe) []record.OldCopy {
+	limits, err := retention.LimitsOf(func(name string) any { return inrun.Variable(p, name) })
+	isResumed := inrun.Resumed(p).Operation != "" // Its rollback needs the copies of the earlier attempts.
+	if err != nil || isResumed {                  // The engine warns of wrong limits.
+		return nil
+	}
+	origin := record.OriginOf(a.workspace, p)
+	return a.Controller.OldCopies(record.Fetched{Limits: limits, Origin: origin, Path: controller.Abs(a.Dest)})
 }
 
 // problemOnController says why dest must be written, or returns "".
@@ -114,8 +130,12 @@ func (a *CopyFile) pull(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	_, err = a.each(ctx, h, func(context.Context, destination) error {
+		old := a.oldCopies(h)
 		if err := a.Controller.Write(record.OriginOf(a.workspace, h), a.Dest, data, a.mode(), a.Secret); err != nil {
 			return fmt.Errorf("dest on the controller: %w", err)
+		}
+		if err := record.RemoveCopies(old); err != nil {
+			engine.Warn(ctx, display.Message("cannot remove the files of old runs, which contain private keys: %v", err))
 		}
 		return nil
 	})

@@ -3,6 +3,7 @@ package replaced
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -10,13 +11,15 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/credentials"
+	"certbook/actions/internal/hostio/record"
+	"certbook/actions/internal/hostio/retention"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
 )
 
 // Marker is the file that marks a directory as a backup of Certbook.
-const Marker = ".certbook-backup"
+const Marker = retention.Marker
 
 // RevokedKey is what summaries call a file with a key that a rotation has dropped.
 const RevokedKey = "revoked key"
@@ -26,6 +29,9 @@ type PruneKept struct {
 	Dirs    []string        `yaml:"dirs" default:"[/var/backups/certbook, /var/lib/certbook/replaced]" doc:"directories that have one subdirectory per run"`
 	Keep    int             `yaml:"keep" default:"10" doc:"how many subdirectories to keep in each; 0 for no limit"`
 	KeepFor schema.Duration `yaml:"keep_for" default:"90d" doc:"how long to keep them; 0 for no limit"`
+
+	// Controller has the old versions of fetched files. actions.Registry sets it.
+	Controller record.Controller
 }
 
 // PruneKeptSpec describes the action prune-kept.
@@ -36,7 +42,7 @@ func PruneKeptSpec() engine.Spec {
 		Object:  "old backup",
 		Scope:   engine.ScopeAnyHost,
 		Summary: "remove old backups and replaced files, which contain private keys",
-		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules as this action, with the variables keep_backups and keep_for. Use this action on hosts where runs no longer change anything. A run whose files are removed can no longer be rolled back. Only directories that Certbook created are removed.
+		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules as this action, with the variables keep_backups and keep_for. Use this action on hosts where runs no longer change anything. A run whose files are removed can no longer be rolled back. Only directories that Certbook created are removed, and the old versions of files that were fetched from the host. Unlike a run, it also removes the copies of what a rollback has overwritten, and names them.
 
 Whatever their age, it also removes the keys that a rotation has dropped from these
 directories. It keeps a directory with the last copy of a trusted CA key, and
@@ -64,19 +70,23 @@ func (a *PruneKept) Validate() error {
 
 // Check implements engine.Action.
 func (a *PruneKept) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	old, lastCopies, revoked, err := a.find(ctx, p)
+	old, revoked, err := a.find(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
 	}
-	res := engine.Result{}
-	for _, dir := range old {
+	fetched := a.Controller.OldCopies(a.fetchedFrom(p))
+	res := engine.Result{Warnings: lastVersions(old, fetched)}
+	for _, oldCopy := range fetched {
+		res.Changes = append(res.Changes, oldCopy.Removal())
+	}
+	for _, dir := range old.Dirs {
 		res.Changes = append(res.Changes, engine.Change{Subject: dir, Path: dir, From: "kept", To: "removed"})
 	}
 	for _, file := range revoked {
 		why := display.Message("a rotation has dropped this key")
 		res.Changes = append(res.Changes, engine.Change{Subject: file, Object: RevokedKey, Path: file, From: "kept", To: "removed", Why: why})
 	}
-	for _, key := range lastCopies {
+	for _, key := range old.LastCopies {
 		res.Findings = append(res.Findings, engine.Finding{
 			What: display.Message("%s is kept, because no host has the private key of %s in use, and %s is a copy of it", key.Dir, key.CA.Name, key.Path),
 			Cure: display.Message("copy that file to %s on a master; if you keep the key elsewhere, delete the file yourself", key.CA.KeyFile),
@@ -85,40 +95,75 @@ func (a *PruneKept) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	return res, nil
 }
 
-// find returns the directories to remove, the keys for which old ones stay, and the revoked keys in those that stay.
-func (a *PruneKept) find(ctx context.Context, p engine.Probe) (old []string, lastCopies []credentials.LastCopy, revoked []string, err error) {
+func (a *PruneKept) limits() record.Limits {
+	return record.Limits{Keep: a.Keep, KeepFor: a.KeepFor.Std()}
+}
+
+// fetchedFrom selects all files that were fetched from a host.
+func (a *PruneKept) fetchedFrom(p engine.Probe) record.Fetched {
+	return record.Fetched{Limits: a.limits(), Origin: record.OriginOf(engine.Workspace{}, p)}
+}
+
+// lastVersions returns a warning for each removal that may lose the work of somebody else.
+func lastVersions(old retention.Old, fetched []record.OldCopy) (warnings []string) {
+	warn := func(removed string, files ...string) {
+		warnings = append(warnings, display.Message("removing %s also removes the only copy of what a rollback has overwritten in %s",
+			removed, record.Names(files)))
+	}
+	for _, dir := range old.Dirs {
+		if files := old.Foreign[dir]; len(files) > 0 {
+			warn(dir, files...)
+		}
+	}
+	for _, oldCopy := range fetched {
+		if oldCopy.IsForeign {
+			warn(oldCopy.Path, oldCopy.Of)
+		}
+	}
+	return warnings
+}
+
+// find returns the directories to remove, and the revoked keys in those that stay.
+func (a *PruneKept) find(ctx context.Context, p engine.Probe) (old retention.Old, revoked []string, err error) {
+	old.Foreign = map[string][]string{}
 	var markers []string
 	for _, dir := range a.Dirs {
-		dirs, kept, err := findOld(ctx, p, path.Join(dir, "-"), a.Keep, a.KeepFor.Std())
+		found, err := retention.Find(ctx, p, retention.Request{Limits: a.limits(), Parent: dir})
 		if err != nil {
-			return nil, nil, nil, err
+			return old, nil, fmt.Errorf("%s: %w", dir, err)
 		}
-		old = append(old, dirs...)
-		lastCopies = append(lastCopies, kept...)
+		old.Dirs = append(old.Dirs, found.Dirs...)
+		old.LastCopies = append(old.LastCopies, found.LastCopies...)
+		maps.Copy(old.Foreign, found.Foreign)
 		markers = append(markers, path.Join(dir, "*", Marker))
 	}
 	marked, err := p.ReadFiles(ctx, markers...)
 	if err != nil {
-		return nil, nil, nil, err
+		return old, nil, err
 	}
 	var staying []string
 	for _, marker := range marked {
-		if dir := path.Dir(marker.Path); !slices.Contains(old, dir) {
+		if dir := path.Dir(marker.Path); !slices.Contains(old.Dirs, dir) {
 			staying = append(staying, dir)
 		}
 	}
 	revoked, err = credentials.RevokedKeys(ctx, p, staying)
-	return old, lastCopies, revoked, err
+	return old, revoked, err
 }
 
 // Apply implements engine.Applier.
 func (a *PruneKept) Apply(ctx context.Context, h engine.Host) error {
-	old, _, revoked, err := a.find(ctx, h)
+	old, revoked, err := a.find(ctx, h)
 	if err != nil {
 		return err
 	}
+	fetched := a.Controller.OldCopies(a.fetchedFrom(h))
+	engine.Warn(ctx, lastVersions(old, fetched)...) // The next Check no longer sees them.
+	if err := record.RemoveCopies(fetched); err != nil {
+		return err
+	}
 	argv := []string{"rm", "-rf", "--"}
-	for _, name := range slices.Concat(old, revoked) {
+	for _, name := range slices.Concat(old.Dirs, revoked) {
 		argv = append(argv, h.Path(name))
 	}
 	_, err = h.Exec(ctx, engine.Command{Argv: argv})

@@ -105,27 +105,16 @@ func caWithKeyNamed(own pki.Credentials, file string) (ca pki.Pair, ok bool) {
 	return pki.Pair{}, false
 }
 
-// Prunable returns the directories of runs that a script of package replaced has listed, and apart from them the last
-// copies of trusted CAs' keys, whose directories must stay. list has their names below parent, each followed by a NUL.
-func Prunable(ctx context.Context, p engine.Probe, parent string, list []byte) (dirs []string, kept []LastCopy, err error) {
-	for name := range strings.SplitSeq(string(list), "\x00") {
-		if isPlainName(name) {
-			dirs = append(dirs, path.Join(parent, name))
-		}
-	}
+// Prunable returns some old directories without those that have the last copy of a key, and these keys.
+func Prunable(ctx context.Context, p engine.Probe, dirs []string) (prunable []string, kept []LastCopy, err error) {
 	kept, err = LastCopies(ctx, p, dirs)
 	if err != nil {
-		return nil, nil, fmt.Errorf("old files in %s: %w", parent, err)
+		return nil, nil, fmt.Errorf("old files in %s: %w", path.Dir(dirs[0]), err)
 	}
 	hasLastCopy := func(dir string) bool {
 		return slices.ContainsFunc(kept, func(key LastCopy) bool { return key.Dir == dir })
 	}
 	return slices.DeleteFunc(dirs, hasLastCopy), kept, nil
-}
-
-// isPlainName reports whether a name stands for an entry of a directory, and for nothing above or below it.
-func isPlainName(name string) bool {
-	return !slices.Contains([]string{"", ".", ".."}, name) && !strings.ContainsAny(name, "/\n")
 }
 
 // RevokedKeys returns the files below some directories that hold a key which a rotation has dropped.

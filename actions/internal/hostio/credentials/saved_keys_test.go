@@ -18,9 +18,8 @@ func TestLastCopyIsNotPruned(t *testing.T) {
 	m1.PutPair("/old/two/leaf", c.Leaf(c.Etcd, "m1"))
 	m1.Put("/old/two/new\nline.key", c.SA.KeyPEM(t))
 	m1.Put("/old/young/file", nil)
-	list := []byte("one\x00two\x00..\x00.\x00young/file\x00")
 	prunable := func(p engine.Probe) []string {
-		dirs, kept, err := Prunable(t.Context(), p, "/old", list)
+		dirs, kept, err := Prunable(t.Context(), p, []string{"/old/one", "/old/two"})
 		require.NoError(t, err)
 		for _, key := range kept {
 			assert.Equal(t, "/old/one/a b/ca.key", key.Path)
@@ -40,7 +39,7 @@ func TestLastCopyIsNotPruned(t *testing.T) {
 	assert.Equal(t, leaves, prunable(m1), "m2 trusts the CA")
 
 	m2.Host = unreadable{m2.Host}
-	_, _, err := Prunable(t.Context(), m1, "/old", []byte("one\x00"))
+	_, _, err := Prunable(t.Context(), m1, []string{"/old/one"})
 	require.ErrorContains(t, err, "old files in /old: cannot read what m2 trusts")
 }
 
@@ -80,7 +79,7 @@ func TestSavedKeysReportEveryFailure(t *testing.T) {
 		if _, err := RevokedKeys(t.Context(), failing(m1), []string{"/old/a"}); err != nil {
 			return err
 		}
-		_, _, err := Prunable(t.Context(), failing(m1), "/old", []byte("a\x00"))
+		_, _, err := Prunable(t.Context(), failing(m1), []string{"/old/a"})
 		return err
 	})
 }

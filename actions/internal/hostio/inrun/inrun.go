@@ -18,11 +18,17 @@ func Entry(p engine.Probe) (name string, groups []string) {
 	return "", nil
 }
 
+// Variable returns the value that a variable has for a host, if the playbook reads it.
+func Variable(p engine.Probe, name string) any {
+	if run, ok := p.(interface{ Variable(name string) any }); ok {
+		return run.Variable(name)
+	}
+	return nil
+}
+
 // Text returns the value that a variable has for a host, if it is a string and the playbook reads it.
 func Text(p engine.Probe, variable string) (value string) {
-	if run, ok := p.(interface{ Variable(name string) any }); ok {
-		value, _ = run.Variable(variable).(string)
-	}
+	value, _ = Variable(p, variable).(string)
 	return value
 }
 

@@ -46,6 +46,9 @@ type localChange struct {
 	Copy   string `json:"copy,omitempty"` // It has the content of the old file, or the target of the old link.
 	Secret bool   `json:"secret,omitempty"`
 
+	// Foreign is set if the old entry is the version of somebody else, which a forced rollback has overwritten.
+	Foreign bool `json:"foreign,omitempty"`
+
 	copyAt   string // where Copy is now
 	isForced bool   // Undoing the change overwrites the version of somebody else.
 }

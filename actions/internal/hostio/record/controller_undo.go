@@ -49,7 +49,7 @@ func (c Controller) Undo(ctx context.Context, by Origin, s Selection) (conflicts
 	undos, _, err := c.plan(ctx, s)
 	errs := []error{err}
 	for _, undo := range undos {
-		change := localChange{Origin: by, Path: undo.Path, New: undo.Old, Secret: undo.Secret}
+		change := localChange{Origin: by, Path: undo.Path, New: undo.Old, Secret: undo.Secret, Foreign: undo.isForced}
 		errs = append(errs, c.change(&change, undo.restore))
 		if undo.isForced {
 			keptIn := filepath.Dir(cmp.Or(change.copyAt, c.listOf(by.Run))) // Of a removal, there is only the line in the list.

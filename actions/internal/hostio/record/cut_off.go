@@ -12,6 +12,15 @@ import (
 
 // If a run is killed during a command, the directory of the watch stays, and the record lacks what the command has done.
 
+// RunsWithCutOff returns the runs whose backups have guarded a command that was killed.
+func RunsWithCutOff(ctx context.Context, p engine.Probe) (runs []string, _ error) {
+	watches, err := p.ReadFiles(ctx, path.Join(engine.ReplacedDir, "*", "*"+watching+"*")+"/")
+	for _, dir := range watches {
+		runs = append(runs, Change{Dir: path.Clean(dir.Path)}.Run())
+	}
+	return runs, err
+}
+
 // Unwatched returns a finding for each command whose end nobody has seen, if entries differ from the backup that guarded
 // them. Anybody may have changed those since, so only a forced rollback restores them. steps is a pattern for the
 // directories of steps. The entries in restoring are left out, because a rollback is about to change them.

@@ -80,7 +80,7 @@ func copyIn(dir, name string, kind Kind) string {
 // OfStep returns the changes that belong to the step with this directory, oldest first. They include those that later
 // commands have made to the step's files.
 func OfStep(ctx context.Context, p engine.Probe, dir string) ([]Change, error) {
-	return readLists(ctx, p, dirsOfStep(dir))
+	return readLists(ctx, p, engine.ReplacedList, dirsOfStep(dir))
 }
 
 // OfRuns returns the changes of some runs, oldest first.
@@ -89,7 +89,7 @@ func OfRuns(ctx context.Context, p engine.Probe, runs []string) ([]Change, error
 	for _, run := range runs {
 		patterns = append(patterns, path.Join(engine.ReplacedDir, run, "*"))
 	}
-	return readLists(ctx, p, patterns)
+	return readLists(ctx, p, engine.ReplacedList, patterns)
 }
 
 // byCommand follows the directory of a step in the name of another, which has what one command did to the step's files.
@@ -97,11 +97,11 @@ const byCommand = ".by-command-"
 
 func dirsOfStep(dir string) []string { return []string{Pattern(dir), Pattern(dir) + byCommand + "*"} }
 
-// readLists reads the lists in the directories that match some patterns.
-func readLists(ctx context.Context, p engine.Probe, dirs []string) ([]Change, error) {
+// readLists reads the lists with a name in the directories that match some patterns.
+func readLists(ctx context.Context, p engine.Probe, name string, dirs []string) ([]Change, error) {
 	var patterns []string
 	for _, dir := range dirs {
-		patterns = append(patterns, path.Join(dir, engine.ReplacedList))
+		patterns = append(patterns, path.Join(dir, name))
 	}
 	lists, err := p.ReadFiles(ctx, patterns...)
 	if err != nil {

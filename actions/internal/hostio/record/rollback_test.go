@@ -315,3 +315,18 @@ func TestForceUndoesAKilledCommand(t *testing.T) {
 	require.Equal(t, "dir/file:old\nedited:theirs\nemptied:old\nrenamed:old\n", s.shell("grep -r . | sort; test ! -e new"))
 	s.has(engine.ReplacedDir+"/two/undo/srv/edited", "command")
 }
+
+func TestOldVersionsOfAFetchedFile(t *testing.T) {
+	c, name := record.Controller{RunDir: t.TempDir(), Exchange: t.TempDir()}, filepath.Join(t.TempDir(), "key")
+	in := func(run string) record.Origin { return record.Origin{Run: run, Step: "fetch", Host: "m1"} }
+	for _, run := range []string{"1", "2", "3", "4", "5"} {
+		require.NoError(t, c.Write(in(run), name, []byte(run), 0, true))
+		if run > "3" {
+			require.NoError(t, c.Revert(t.Context(), in(run)))
+		}
+	}
+	require.NoError(t, record.RemoveCopies(c.OldCopies(record.Fetched{Limits: record.Limits{Keep: 1}, Origin: in("")})))
+	left, err := filepath.Glob(c.Exchange + "/.replaced/*")
+	require.NoError(t, err)
+	require.Equal(t, []string{c.Exchange + "/.replaced/3", c.Exchange + "/.replaced/5"}, left)
+}

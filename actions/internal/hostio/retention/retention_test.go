@@ -1,0 +1,94 @@
+package retention_test
+
+import (
+	"os"
+	"path"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/actions/internal/hostio/record"
+	"certbook/actions/internal/hostio/retention"
+	"certbook/actions/node/nodetest"
+	"certbook/actions/replaced"
+	"certbook/engine"
+)
+
+// site is a host that keeps the files of one run, for a day.
+type site struct {
+	*testing.T
+	host engine.Host
+	at   func(string) string
+}
+
+func newSite(t *testing.T) site {
+	s := site{T: t}
+	s.host, s.at = nodetest.TempHost(t)
+	s.put("/cert", "old")
+	return s
+}
+
+func (s site) put(name, text string) { nodetest.Put(s.T, s.at(name), text, 0o600) }
+
+func (s site) write(run, name string) *replaced.Stash {
+	stash := &replaced.Stash{Dir: path.Join(engine.ReplacedDir, run, "step")}
+	require.NoError(s, stash.Write(s.Context(), s.host, name, []byte(run), engine.FileOptions{}))
+	return stash
+}
+
+// old returns the directories that go, relative to their parent.
+func (s site) old(parent, run, backup string) (names []string) {
+	limits := record.Limits{Keep: 1, KeepFor: nodetest.Day}
+	old, err := retention.Find(s.Context(), s.host, retention.Request{Limits: limits, Parent: parent, Run: run, Backup: backup})
+	require.NoError(s, err)
+	for _, dir := range old.Dirs {
+		names = append(names, dir[len(parent)+1:])
+	}
+	return names
+}
+
+func TestTheLastRenewalOnlyGoesByItsAge(t *testing.T) {
+	s := newSite(t)
+	s.write("1-earlier", "/cert")
+	s.put("/backups/2-first-attempt/"+retention.Marker, "")
+	s.write("3-renewal", "/cert")
+	s.put(engine.ReplacedDir+"/3-renewal/.certbook-resumes", "2-first-attempt\n")
+	s.write("4-other", "/one")
+	s.write("5-other", "/another")
+	require.NoError(t, s.write("6-failed", "/cert").Revert(t.Context(), s.host))
+	s.write("7-present", "/cert")
+
+	require.Equal(t, []string{"1-earlier", "4-other", "6-failed"}, s.old(engine.ReplacedDir, "7-present", ""))
+	require.Empty(t, s.old("/backups", "7-present", "etc"))
+	marker := s.at(engine.ReplacedDir + "/3-renewal/" + retention.Marker)
+	require.NoError(t, os.Chtimes(marker, time.Time{}, time.Now().Add(-2*nodetest.Day)))
+	require.Contains(t, s.old(engine.ReplacedDir, "7-present", ""), "3-renewal")
+}
+
+func TestBackupsCountByTheirSource(t *testing.T) {
+	s := newSite(t)
+	for _, backup := range []string{"1/kubernetes", "2/haproxy", "2/kubernetes", "3/haproxy", "4/.haproxy.partial"} {
+		s.put("/backups/"+backup+"/file", "")
+		s.put(path.Join("/backups", path.Dir(backup), retention.Marker), "")
+	}
+	require.Equal(t, []string{"2/haproxy", "3", "4"}, s.old("/backups", "5", "haproxy"))
+	require.Equal(t, []string{"1", "2/haproxy"}, s.old("/backups", "", ""))
+}
+
+func TestOnlyPruneRemovesTheWorkOfOthers(t *testing.T) {
+	s := newSite(t)
+	s.write("1", "/cert")
+	s.put("/cert", "theirs")
+	files, err := replaced.Read(t.Context(), s.host, "1")
+	require.NoError(t, err)
+	_, err = replaced.Restore(t.Context(), s.host, files, engine.ReplacedDir+"/2/undo")
+	require.NoError(t, err)
+	s.write("3", "/cert")
+
+	require.Equal(t, []string{"1"}, s.old(engine.ReplacedDir, "3", ""))
+	res, err := (&replaced.PruneKept{Dirs: []string{engine.ReplacedDir}, Keep: 1}).Check(t.Context(), s.host)
+	require.NoError(t, err)
+	require.Len(t, res.Changes, 2)
+	require.Regexp(t, "replaced/2 also removes the only copy .* /cert", res.Warnings)
+}
