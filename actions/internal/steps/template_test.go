@@ -20,8 +20,8 @@ import (
 type removeFile struct {
 	File string `yaml:"file" required:"true" examples:"[/etc/kubernetes/old.conf]" doc:"the absolute path of the file"`
 
-	files issue.Files     // It saves the old file for a rollback.
-	done  []engine.Change // Apply has made these changes.
+	issue.Reversible                 // It saves the old file, and has the methods Revert and Restore.
+	done             []engine.Change // Apply has made these changes.
 }
 
 // removal has the outputs of remove-file. Later steps read them as steps.ID.NAME.
@@ -32,7 +32,7 @@ type removal struct {
 // RemoveFileSpec describes the action remove-file.
 func RemoveFileSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(w engine.Workspace) engine.Action { return &removeFile{files: issue.Files{Dir: w.Replaced()}} },
+		New:     func(w engine.Workspace) engine.Action { return &removeFile{Reversible: issue.NewReversible(w)} },
 		Outputs: removal{},
 		Verb:    "remove", // Only an action with Apply has a verb and an object.
 		Object:  "file",
@@ -79,21 +79,11 @@ func (a *removeFile) change() engine.Change {
 
 // Apply makes the changes that Check has reported.
 func (a *removeFile) Apply(ctx context.Context, h engine.Host) error {
-	if err := a.files.Remove(ctx, h, a.File); err != nil {
+	if err := a.Files.Remove(ctx, h, a.File); err != nil {
 		return err
 	}
 	a.done = append(a.done, a.change())
 	return nil
-}
-
-// Revert undoes Apply when this step or a later one has failed.
-func (a *removeFile) Revert(ctx context.Context, h engine.Host) error {
-	return a.files.Revert(ctx, h)
-}
-
-// Restore is Revert for a resumed run, whose earlier attempt has applied the step.
-func (a *removeFile) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return issue.RestoreStep(ctx, h, earlier)
 }
 
 func TestRemoveFile(t *testing.T) {

@@ -139,3 +139,17 @@ func Destroy(ctx context.Context, h engine.Host, files ...string) error {
 	}
 	return nil
 }
+
+// Reversible is embedded by an action that makes all its changes through Files. It gives the action its rollback.
+type Reversible struct{ Files Files }
+
+// NewReversible returns the Reversible of a step.
+func NewReversible(w engine.Workspace) Reversible { return Reversible{Files{Dir: w.Replaced()}} }
+
+// Revert implements engine.Reverter.
+func (r *Reversible) Revert(ctx context.Context, h engine.Host) error { return r.Files.Revert(ctx, h) }
+
+// Restore implements engine.Restorer.
+func (r *Reversible) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
+	return RestoreStep(ctx, h, earlier)
+}

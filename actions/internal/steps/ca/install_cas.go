@@ -24,9 +24,9 @@ type installCAs struct {
 	Host   string         `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 	Master bool           `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a control-plane node; no other host gets a private key"`
 
-	written   []string
-	keyless   []string // the warnings about CAs that this step has restored without their private keys
-	replaced  issue.Files
+	written []string
+	keyless []string // the warnings about CAs that this step has restored without their private keys
+	issue.Reversible
 	workspace engine.Workspace
 }
 
@@ -34,7 +34,7 @@ type installCAs struct {
 func InstallCAsSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &installCAs{workspace: w, replaced: issue.Files{Dir: w.Replaced()}}
+			return &installCAs{workspace: w, Reversible: issue.NewReversible(w)}
 		},
 		Outdates: true,
 		Verb:     "write",
@@ -254,7 +254,7 @@ func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
 		change = catchesUp(g.chosen.Order, pki.ParseBundle(public))
 	}
 	for _, f := range g.outdatedCopies {
-		if err := cafiles.Rewrite(ctx, h, &a.replaced, a.workspace, f, change); err != nil {
+		if err := cafiles.Rewrite(ctx, h, &a.Files, a.workspace, f, change); err != nil {
 			return err
 		}
 		a.written = append(a.written, f.Path)
@@ -346,17 +346,7 @@ func (a *installCAs) write(ctx context.Context, h engine.Host, g gap, file strin
 		opt.Mode = 0o644
 	}
 	a.written = append(a.written, file)
-	return a.replaced.Write(ctx, h, file, data, opt)
-}
-
-// Revert implements engine.Reverter.
-func (a *installCAs) Revert(ctx context.Context, h engine.Host) error {
-	return a.replaced.Revert(ctx, h)
-}
-
-// Restore implements engine.Restorer.
-func (a *installCAs) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return issue.RestoreStep(ctx, h, earlier)
+	return a.Files.Write(ctx, h, file, data, opt)
 }
 
 // pluginFindings reports that the network plug-in has yet to get a CA which was written.

@@ -39,8 +39,8 @@ func (a *installCAs) separateSigner(ctx context.Context, h engine.Host, chosen p
 	g, file := gaps[0], pki.SignerFile(gaps[0].own.File)
 	manager, _ := g.layout.Pods.Component(kube.ControllerManager)
 	a.written = append(a.written, file, manager.Path)
-	if err := a.replaced.Write(ctx, h, file, []byte(g.own.Public), engine.FileOptions{Mode: 0o644}); err != nil {
+	if err := a.Files.Write(ctx, h, file, []byte(g.own.Public), engine.FileOptions{Mode: 0o644}); err != nil {
 		return err
 	}
-	return cafiles.PointSigner(ctx, h, &a.replaced, a.workspace, g.layout, g.own.File, file)
+	return cafiles.PointSigner(ctx, h, &a.Files, a.workspace, g.layout, g.own.File, file)
 }

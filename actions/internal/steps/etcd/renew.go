@@ -27,9 +27,9 @@ type renewEtcd struct {
 	CAValidity schema.Lifetime `yaml:"ca_validity" default:"3650d" doc:"new validity of a CA that expires within a year; 0 leaves it unchanged"`
 	FindOnly   bool            `yaml:"find_only" doc:"change nothing: only set the output, or fail"`
 
-	done      []engine.Change
-	findings  []engine.Finding // of Apply
-	files     issue.Files
+	done     []engine.Change
+	findings []engine.Finding // of Apply
+	issue.Reversible
 	workspace engine.Workspace
 }
 
@@ -42,7 +42,7 @@ type renewal struct {
 func RenewSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &renewEtcd{workspace: w, files: issue.Files{Dir: w.Replaced()}}
+			return &renewEtcd{workspace: w, Reversible: issue.NewReversible(w)}
 		},
 		Outputs:  renewal{},
 		Outdates: true,
@@ -174,7 +174,7 @@ func (a *renewEtcd) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	job := issue.Job{Workspace: a.workspace, Files: &a.files}
+	job := issue.Job{Workspace: a.workspace, Files: &a.Files}
 	var done []engine.Change
 	if !ca.Cert.Equal(s.ca.Leaf()) {
 		extended := kube.Found{Chain: s.withCA(s.ca.Chain, ca.Cert)}
@@ -222,14 +222,4 @@ func (s store) withCA(chain []*x509.Certificate, ca *x509.Certificate) []*x509.C
 // replacement describes a change that was made.
 func replacement(old, fresh kube.Found) engine.Change {
 	return engine.Change{Subject: old.Name, Path: old.Path, From: old.Expiry(), To: fresh.Expiry(), Before: old.Evidence(), After: fresh.Evidence()}
-}
-
-// Revert implements engine.Reverter.
-func (a *renewEtcd) Revert(ctx context.Context, h engine.Host) error {
-	return a.files.Revert(ctx, h)
-}
-
-// Restore implements engine.Restorer.
-func (a *renewEtcd) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return issue.RestoreStep(ctx, h, earlier)
 }

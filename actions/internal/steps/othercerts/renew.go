@@ -31,12 +31,12 @@ type renewOthers struct {
 	Rotations []pki.Rotation `yaml:"rotations" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation; if set, expiry dates trigger no renewal"`
 	Stage     string         `yaml:"stage" default:"sign" enum:"trust|sign|drop" doc:"the stage of these rotations"`
 
-	reloader  reloadOthers
-	renewed   []string         // the paths that Apply has replaced
-	done      []engine.Change  // of Apply
-	findings  []engine.Finding // of Apply
-	follows   bool             // The old files are back, and only the services have to follow.
-	files     issue.Files
+	reloader reloadOthers
+	renewed  []string         // the paths that Apply has replaced
+	done     []engine.Change  // of Apply
+	findings []engine.Finding // of Apply
+	follows  bool             // The old files are back, and only the services have to follow.
+	issue.Reversible
 	workspace engine.Workspace
 }
 
@@ -49,7 +49,7 @@ type renewal struct {
 func RenewSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &renewOthers{workspace: w, files: issue.Files{Dir: w.Replaced()}}
+			return &renewOthers{workspace: w, Reversible: issue.NewReversible(w)}
 		},
 		Outputs:  renewal{},
 		Outdates: true,
@@ -212,7 +212,7 @@ func (a *renewOthers) Apply(ctx context.Context, h engine.Host) error {
 
 // replace installs the new certificates and copies together. Afterwards the due certificates are the new ones.
 func (a *renewOthers) replace(ctx context.Context, h engine.Host, w work) error {
-	job := issue.Job{Workspace: a.workspace, Files: &a.files}
+	job := issue.Job{Workspace: a.workspace, Files: &a.Files}
 	for _, c := range w.due {
 		request, answered := w.exchange.answered[c.Path]
 		if !answered && c.ca.Cert == nil {
@@ -297,16 +297,6 @@ func otherBlocks(text []byte) (blocks []byte) {
 		}
 	}
 	return blocks
-}
-
-// Revert implements engine.Reverter.
-func (a *renewOthers) Revert(ctx context.Context, h engine.Host) error {
-	return a.files.Revert(ctx, h)
-}
-
-// Restore implements engine.Restorer.
-func (a *renewOthers) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return issue.RestoreStep(ctx, h, earlier)
 }
 
 // Follow implements engine.Follower.

@@ -23,7 +23,7 @@ func (a *rotateFiles) separateSigner(s hostState, signs pki.Member) (list []edit
 	}
 	if f, _ := s.layout.File(signerFile); string(f.Data) != signs.Text {
 		list = append(list, edit{[]string{signerFile}, func(ctx context.Context, h engine.Host) error {
-			return a.replaced.Write(ctx, h, signerFile, []byte(signs.Text), engine.FileOptions{Mode: 0o644})
+			return a.Files.Write(ctx, h, signerFile, []byte(signs.Text), engine.FileOptions{Mode: 0o644})
 		}})
 	}
 	return append(list, a.pointSigner(s.layout, s.own.File, signerFile)...)
@@ -40,7 +40,7 @@ func (a *rotateFiles) rejoinSigner(s hostState) []edit {
 	list := a.pointSigner(s.layout, signerFile, s.own.File)
 	if s.layout.Exists(signerFile) {
 		list = append(list, edit{[]string{signerFile}, func(ctx context.Context, h engine.Host) error {
-			return a.replaced.Remove(ctx, h, signerFile)
+			return a.Files.Remove(ctx, h, signerFile)
 		}})
 	}
 	return list
@@ -54,6 +54,6 @@ func (a *rotateFiles) pointSigner(layout kube.Layout, from, to string) []edit {
 	}
 	manager, _ := layout.Pods.Component(kube.ControllerManager)
 	return []edit{{[]string{manager.Path}, func(ctx context.Context, h engine.Host) error {
-		return cafiles.PointSigner(ctx, h, &a.replaced, a.workspace, layout, from, to)
+		return cafiles.PointSigner(ctx, h, &a.Files, a.workspace, layout, from, to)
 	}}}
 }

@@ -34,9 +34,9 @@ type reissueCerts struct {
 
 	Others othercerts.Others `yaml:"others" doc:"as for check-expiry; they are left to renew-other-certs"`
 
-	issued    []engine.Change
-	findings  []engine.Finding // of Apply
-	files     issue.Files
+	issued   []engine.Change
+	findings []engine.Finding // of Apply
+	issue.Reversible
 	workspace engine.Workspace
 }
 
@@ -49,7 +49,7 @@ type reissue struct {
 func ReissueCertsSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &reissueCerts{workspace: w, files: issue.Files{Dir: w.Replaced()}}
+			return &reissueCerts{workspace: w, Reversible: issue.NewReversible(w)}
 		},
 		Outputs:  reissue{},
 		Outdates: true,
@@ -266,7 +266,7 @@ func (a *reissueCerts) Apply(ctx context.Context, h engine.Host) error {
 			}
 		}
 	}
-	job := issue.Job{Workspace: a.workspace, Files: &a.files}
+	job := issue.Job{Workspace: a.workspace, Files: &a.Files}
 	for _, l := range found.todo {
 		request, err := l.withIssuer(ctx, h, now)
 		if err != nil {
@@ -318,14 +318,4 @@ func (l leaf) crossSign(ctx context.Context, h engine.Host) (*x509.Certificate, 
 		RawSubject: c.RawSubject, SubjectKeyId: c.SubjectKeyId, KeyUsage: c.KeyUsage,
 		IsCA: true, BasicConstraintsValid: true, NotBefore: c.NotBefore, NotAfter: c.NotAfter,
 	}, l.target.Key)
-}
-
-// Revert implements engine.Reverter.
-func (a *reissueCerts) Revert(ctx context.Context, h engine.Host) error {
-	return a.files.Revert(ctx, h)
-}
-
-// Restore implements engine.Restorer.
-func (a *reissueCerts) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return issue.RestoreStep(ctx, h, earlier)
 }

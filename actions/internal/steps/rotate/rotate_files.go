@@ -26,8 +26,8 @@ type rotateFiles struct {
 
 	Others othercerts.Others `yaml:"others" doc:"as for check-expiry; their copies of the CA are left to renew-other-certs"`
 
-	written   []string
-	replaced  issue.Files
+	written []string
+	issue.Reversible
 	workspace engine.Workspace
 }
 
@@ -35,7 +35,7 @@ type rotateFiles struct {
 func RotateFilesSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &rotateFiles{workspace: w, replaced: issue.Files{Dir: w.Replaced()}}
+			return &rotateFiles{workspace: w, Reversible: issue.NewReversible(w)}
 		},
 		Outputs:  filesReport{},
 		Outdates: true,
@@ -145,7 +145,7 @@ func (a *rotateFiles) edits(s hostState) (list []edit) {
 	restage := s.copyChange(a.Stage)
 	for _, f := range cafiles.CopiesOf(s.layout, restage, s.ownFiles()...) {
 		list = append(list, edit{[]string{f.Path}, func(ctx context.Context, h engine.Host) error {
-			return cafiles.Rewrite(ctx, h, &a.replaced, a.workspace, f, restage)
+			return cafiles.Rewrite(ctx, h, &a.Files, a.workspace, f, restage)
 		}})
 	}
 	if !trustsBoth {
@@ -184,7 +184,7 @@ func (a *rotateFiles) installPair(s hostState, bundle pki.Bundle, withKey bool) 
 			if withKey {
 				copies = append(copies, engine.Copy{Src: pki.KeptKey(s.rotation.Name, s.target.ID), Dst: s.own.KeyFile})
 			}
-			return a.replaced.InstallAll(ctx, h, copies)
+			return a.Files.InstallAll(ctx, h, copies)
 		})
 	}}
 }
@@ -289,14 +289,4 @@ func (a *rotateFiles) rotate(ctx context.Context, h engine.Host, r pki.Rotation)
 		a.written = append(a.written, e.files...)
 	}
 	return nil
-}
-
-// Revert implements engine.Reverter.
-func (a *rotateFiles) Revert(ctx context.Context, h engine.Host) error {
-	return a.replaced.Revert(ctx, h)
-}
-
-// Restore implements engine.Restorer.
-func (a *rotateFiles) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return issue.RestoreStep(ctx, h, earlier)
 }
