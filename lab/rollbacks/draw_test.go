@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -31,6 +32,12 @@ var (
 	owners       = []int{0, 0, 1234, 2345}
 )
 
+// The backup leaves this key out, and a command may rename it.
+const (
+	leftOutKey = site + "/ca.key"
+	renamedKey = site + "/ca.key.off"
+)
+
 const writersMark = "second writer"
 
 func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
@@ -47,6 +54,9 @@ func (s *scene) drawTree(top string, dirs, names []string) {
 		require.NoError(s.t, os.MkdirAll(dir, 0o755))
 		require.NoError(s.t, os.Chown(dir, 0, pick(s.rand, owners)))
 		require.NoError(s.t, os.Chmod(dir, pick(s.rand, []fs.FileMode{0o755, 0o750, 0o755 | fs.ModeSetgid})))
+		if top != fetched {
+			s.drawAttributes(dir, "u:4321:rx", "d:u:5432:r")
+		}
 	}
 	var files []string
 	for _, name := range names {
@@ -67,8 +77,19 @@ func (s *scene) drawTree(top string, dirs, names []string) {
 			require.NoError(s.t, os.WriteFile(name, []byte(s.text("first")), 0o600))
 			require.NoError(s.t, os.Chown(name, pick(s.rand, owners), pick(s.rand, owners)))
 			require.NoError(s.t, os.Chmod(name, mode))
+			if top != fetched {
+				s.drawAttributes(name, "u:4321:r", "g:4321:rw")
+			}
 			files = append(files, name)
 		}
+	}
+}
+
+// drawAttributes gives some entries one of several ACLs, and an extended attribute.
+func (s *scene) drawAttributes(name string, acls ...string) {
+	if s.rand.IntN(3) == 0 {
+		require.NoError(s.t, exec.Command("setfacl", "-m", pick(s.rand, acls), name).Run())
+		require.NoError(s.t, exec.Command("setfattr", "-n", "user.origin", "-v", s.text("first"), name).Run())
 	}
 }
 
@@ -89,6 +110,7 @@ func (s *scene) drawSteps() (steps []step) {
 		switch dice := s.rand.IntN(12); {
 		case i == backupAt:
 			next.Action, next.With = "backup-dir", arguments{"src": site, "dest": "/var/backups/certbook"}
+			next.With["leave_out"] = []string{pick(s.rand, []string{"ca.key", "**/ca.key"})}
 		case dice < 4 && i > backupAt:
 			next.Action, next.With = "run-command", s.drawCommand()
 		case dice < 6:
@@ -127,6 +149,8 @@ func (s *scene) drawCommand() arguments {
 			fmt.Sprintf("rm -f %q; echo %s >%[1]q", name, s.text("command")),
 			fmt.Sprintf("rm -f %q", name),
 			fmt.Sprintf("test -L %q || mv -T %[1]q %q", name, other),
+			"mv ca.key ca.key.off",
+			fmt.Sprintf("setfacl -m u:6543:r %q", name),
 			fmt.Sprintf("chmod 664 %q", name),
 			fmt.Sprintf("chown -h 3456 %q", name),
 			fmt.Sprintf("ln -sfn e %q", name),
@@ -137,9 +161,12 @@ func (s *scene) drawCommand() arguments {
 		}) + "\n"
 	}
 	with := arguments{"argv": []string{"sh", "-c", script + "pause command; true"}}
-	if s.rand.IntN(2) == 0 {
+	mayRunTwice := s.resumes && s.ending == isKilled // These commands would not be harmless then.
+	switch dice := s.rand.IntN(3); {
+	case dice == 0 && !mayRunTwice:
 		with["harmless"] = true
-	} else {
+	case dice == 1 && s.resumes: // Only its files can be undone.
+	default:
 		with["undo"] = []string{"true"}
 	}
 	return with
@@ -147,9 +174,16 @@ func (s *scene) drawCommand() arguments {
 
 // writeAsSomebodyElse changes an entry. Only in some scenes may that be one that the run has changed.
 func (s *scene) writeAsSomebodyElse() {
+	if s.isRenewal {
+		s.editMaster()
+		return
+	}
 	name := site + "/" + pick(s.rand, slices.Concat(names, newNames, []string{"theirs", "made/theirs", "data/theirs"}))
 	if s.rand.IntN(8) == 0 {
 		name = fetched + "/" + pick(s.rand, fetchedNames)
+	}
+	if s.resumes { // No step reads this file, so the resumed run can be compared with an undisturbed one.
+		name = site + "/theirs"
 	}
 	now := s.judge.latest.entries
 	_, isRuns := s.judge.byRun[name]

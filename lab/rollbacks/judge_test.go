@@ -14,11 +14,12 @@ import (
 
 // judge follows who changes what, and then says whether a rollback was right.
 type judge struct {
-	first, latest snapshot
+	first, atFirstPause, latest snapshot
 
 	expected map[string]entry // the first tree, with the changes of the second writer
 	byRun    map[string]entry // what the run has changed, as it was before that
 	byWriter map[string]bool
+	written  map[string]entry // the last content that the second writer has put at each path
 
 	conflicts map[string]bool // The second writer has changed these after the run.
 	cutOff    map[string]bool // A command has changed these, and was killed.
@@ -26,18 +27,21 @@ type judge struct {
 
 func newJudge(first snapshot) *judge {
 	return &judge{
-		first: first, latest: first, expected: maps.Clone(first.entries),
+		first: first, latest: first, expected: maps.Clone(first.entries), written: map[string]entry{},
 		byRun: map[string]entry{}, byWriter: map[string]bool{}, conflicts: map[string]bool{}, cutOff: map[string]bool{},
 	}
 }
 
 // sawRun takes all changes since the last snapshot for those of the run.
 func (j *judge) sawRun(now snapshot, commandWasCutOff bool) {
+	if j.atFirstPause.entries == nil {
+		j.atFirstPause = now
+	}
 	for _, name := range differing(j.latest.entries, now.entries) {
 		if _, isKnown := j.byRun[name]; !isKnown {
 			j.byRun[name] = j.latest.entries[name]
 		}
-		j.cutOff[name] = commandWasCutOff
+		j.cutOff[name] = j.cutOff[name] || commandWasCutOff
 	}
 	j.latest = now
 }
@@ -52,6 +56,9 @@ func (j *judge) sawWriter(now snapshot) {
 		}
 		j.conflicts[name] = wasChangedByRun
 		j.byWriter[name] = true
+		if now.entries[name].Content != j.latest.entries[name].Content {
+			j.written[name] = now.entries[name]
+		}
 		j.expected[name] = now.entries[name]
 	}
 	j.latest = now
@@ -105,6 +112,9 @@ func (j *judge) mayBeException(name string) bool {
 	if _, isRuns := j.byRun[name]; !isRuns {
 		return false
 	}
+	if name == leftOutKey || name == renamedKey {
+		return true
+	}
 	for other := range j.byWriter {
 		if strings.HasPrefix(other, name+"/") {
 			return true
@@ -120,4 +130,30 @@ func (j *judge) mayBeException(name string) bool {
 // hasObstacle reports whether anything has happened for which a rollback may ask for --force.
 func (j *judge) hasObstacle() bool {
 	return slices.Contains(slices.Collect(maps.Values(j.conflicts)), true) || slices.Contains(slices.Collect(maps.Values(j.cutOff)), true)
+}
+
+// hasChangeInPlace reports whether an entry of the host is still as the run has made it.
+func (j *judge) hasChangeInPlace() bool {
+	return slices.ContainsFunc(differing(j.first.entries, j.latest.entries), func(name string) bool {
+		return !j.byWriter[name] && !strings.HasPrefix(name, fetched)
+	})
+}
+
+// nothingIsLost checks what must hold after every command.
+func (j *judge) nothingIsLost(t *testing.T, now, everywhere snapshot) {
+	t.Helper()
+	for name, theirs := range j.written {
+		assert.True(t, everywhere.hasContent(theirs), "what the second writer has last written to %s is lost", name)
+	}
+	assert.True(t, now.hasContent(j.first.entries[leftOutKey]), "the key that the backup leaves out has no name any more")
+}
+
+// resumedAs checks the tree after a resume that has succeeded.
+func (j *judge) resumedAs(t *testing.T, uninterrupted, end map[string]entry) {
+	t.Helper()
+	for _, name := range differing(uninterrupted, end) {
+		if !j.byWriter[name] {
+			assert.Equal(t, uninterrupted[name], end[name], "%s is not as after the uninterrupted run", name)
+		}
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -34,7 +35,7 @@ var (
 // built returns the path of the program.
 func built(t *testing.T) string {
 	t.Helper()
-	hosttest.Needs(t, "root")
+	hosttest.Needs(t, "root", "setfacl", "setfattr")
 	certbook := *program
 	if certbook == "" {
 		certbook = filepath.Join(t.TempDir(), "certbook")
@@ -49,7 +50,11 @@ func TestRollbacks(t *testing.T) {
 	for seed := *first; seed < *first+*seeds; seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
-			newScene(t, certbook, seed).play()
+			if seed%20 == 0 {
+				newRenewal(t, certbook, seed).play()
+				return
+			}
+			newDrawnScene(t, certbook, seed).play()
 		})
 	}
 }
@@ -62,8 +67,9 @@ func TestASecondRollbackRestartsTheService(t *testing.T) {
 		{"write", "write-file", arguments{"dest": file, "text": "run"}},
 		{"restart", "restart-service", arguments{"name": "proxy", "wait": "100ms", "reads": []string{file}}},
 	}
-	s.writePlaybook(steps, false)
-	_, code := s.run(steps, -1)
+	s.ending = succeeds
+	s.writePlaybook(steps)
+	_, code := s.start()
 	require.Zero(t, code)
 	open, err := os.OpenFile(s.root+file, os.O_WRONLY, 0)
 	require.NoError(t, err)
@@ -80,16 +86,63 @@ type scene struct {
 	rand     *rand.Rand
 	certbook string
 	root     string
+	sandbox  string
+	watched  []string // the directories that the judge sees
 	flags    []string // how the program reaches the host
+	playbook []string // the arguments that name it
+	steps    []step
 	judge    *judge
 
+	ending       ending
+	killAt       int // the number of the pause
+	isRenewal    bool
+	resumes      bool
 	hasConflicts bool
+
+	commandHasRun    bool // The command of the present step has made its changes.
+	hasKilledCommand bool
+	uninterrupted    func() snapshot
+}
+
+// ending is how the first run ends.
+type ending int
+
+const (
+	succeeds ending = iota
+	fails
+	isKilled
+)
+
+// newEmptyScene draws the course of a seed, and makes the files with which the test controls a run.
+func newEmptyScene(t *testing.T, certbook string, seed int, root string) *scene {
+	s := &scene{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 0)), certbook: certbook, root: root, sandbox: root}
+	s.ending = pick(s.rand, []ending{succeeds, fails, isKilled})
+	s.resumes = s.ending != succeeds && s.rand.IntN(2) == 0
+	s.hasConflicts = s.rand.IntN(2) == 0
+	for _, dir := range []string{"/srv/control", "/controller"} {
+		require.NoError(t, os.MkdirAll(root+dir, 0o755))
+	}
+	return s
+}
+
+// newDrawnScene is newScene with a drawn playbook.
+func newDrawnScene(t *testing.T, certbook string, seed int) *scene {
+	s := newScene(t, certbook, seed)
+	s.writePlaybook(s.drawSteps())
+	s.killAt = 2 + s.rand.IntN(4*len(s.steps))
+	s.uninterrupted = func() snapshot {
+		twin := newDrawnScene(t, certbook, seed)
+		twin.ending = succeeds
+		twin.start()
+		return twin.snapshot()
+	}
+	return s
 }
 
 // newScene draws the files of a seed. Every fifth host is behind a real sshd.
 func newScene(t *testing.T, certbook string, seed int) *scene {
-	s := &scene{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 0)), certbook: certbook, root: t.TempDir()}
-	s.hasConflicts = s.rand.IntN(3) == 0
+	s := newEmptyScene(t, certbook, seed, t.TempDir())
+	s.watched = []string{site, saved, fetched}
 	binds := map[string]string{}
 	for _, dir := range []string{"/srv", "/var/lib/certbook", "/var/backups", "/usr/local/bin"} {
 		binds[dir] = s.root + dir
@@ -98,7 +151,7 @@ func newScene(t *testing.T, certbook string, seed int) *scene {
 	s.drawTree(site, directories, names)
 	s.drawTree(saved, append([]string{"made"}, directories...), append([]string{"made/file"}, names...))
 	s.drawTree(fetched, []string{"."}, fetchedNames[:2])
-	require.NoError(t, os.Mkdir(s.root+"/srv/control", 0o755))
+	s.write(leftOutKey, s.text("key"))
 	s.write("/srv/control/source", s.text("source"))
 	s.write("/srv/control/started", "1\n")
 	for _, name := range []string{"pause", "sync", "systemctl"} {
@@ -121,58 +174,37 @@ func (s *scene) write(name, text string) {
 	require.NoError(s.t, os.WriteFile(s.root+name, []byte(text), 0o755))
 }
 
-func (s *scene) snapshot() snapshot { return takeSnapshot(s.t, s.root, site, saved, fetched) }
+func (s *scene) snapshot() snapshot { return takeSnapshot(s.t, s.root, s.watched...) }
+
+// everywhere also has the copies on the host and on the controller.
+func (s *scene) everywhere() snapshot {
+	return takeSnapshot(s.t, s.root, append([]string{"/var/lib/certbook", "/var/backups", "/controller"}, s.watched...)...)
+}
 
 func (s *scene) command(args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(s.t.Context(), s.certbook, append(args, "--yes", "--run-dir", "runs", "--ssh-config", "none")...)
 	cmd.Dir = s.root + "/controller"
-	cmd.Env = append(os.Environ(), "LC_ALL=C", "SSH_AUTH_SOCK=", "CERTBOOK_SANDBOX="+s.root)
+	cmd.Env = append(os.Environ(), "LC_ALL=C", "SSH_AUTH_SOCK=", "CERTBOOK_SANDBOX="+s.sandbox)
 	return cmd
 }
 
-// play runs the playbook of the scene, rolls it back, and judges the result.
-func (s *scene) play() {
-	steps := s.drawSteps()
-	ending := pick(s.rand, []string{"fails", "is killed", "succeeds"})
-	s.writePlaybook(steps, ending == "fails")
-	killAt := -1
-	if ending == "is killed" {
-		killAt = 2 + s.rand.IntN(4*len(steps))
-		s.write("/srv/control/pause-in-sync", "")
-	}
-	said, code := s.run(steps, killAt)
-	require.NoError(s.t, os.RemoveAll(s.root+"/srv/control/pause-in-sync"))
-	require.NotEqual(s.t, 2, code, "the playbook is refused")
-
-	hasFailed := code == 1 || code == 5
-	if !hasFailed {
-		s.writeAsSomebodyElse()
-		said = s.rollBack()
-	}
-	everywhere := takeSnapshot(s.t, s.root, site, "/var", "/controller")
-	exceptions := s.judge.verdict(s.t, s.snapshot(), everywhere, withoutRoutine(said))
-	if exceptions == 0 {
-		s.checkService()
-	}
-	s.t.Logf("result: the run ended with %d, and changed %d entries; %d exceptions", code, len(s.judge.byRun), exceptions)
-}
-
 // writePlaybook writes the steps with a pause after each. A pause only reads, so it is no part of the run's changes.
-func (s *scene) writePlaybook(drawn []step, fails bool) {
+func (s *scene) writePlaybook(drawn []step) {
+	s.steps, s.playbook = drawn, []string{"drawn.yaml"}
 	var steps []step
 	for _, next := range drawn {
 		steps = append(steps, next, step{"after_" + next.ID, "run-command", arguments{"argv": []string{"sh", "-c", "pause between; true"}, "read_only": true}})
 		s.t.Logf("%s: %s %v", next.ID, next.Action, next.With)
 	}
-	if fails {
-		steps = append(steps, step{"late", "run-command", arguments{"argv": []string{"false"}, "read_only": true}})
-	}
+	late := []string{"sh", "-c", `test ! -e "$CERTBOOK_ROOT"/srv/control/fail`}
+	steps = append(steps, step{"late", "run-command", arguments{"argv": late, "read_only": true}})
 	playbook, err := json.Marshal(arguments{"version": 1, "name": "drawn", "plays": []arguments{{"name": "drawn", "hosts": "all", "steps": steps}}})
 	require.NoError(s.t, err)
 	s.write("/controller/drawn.yaml", string(playbook))
 }
 
 func (s *scene) pipe(name string) *os.File {
+	require.NoError(s.t, os.RemoveAll(s.root+name))
 	require.NoError(s.t, syscall.Mkfifo(s.root+name, 0o600))
 	f, err := os.OpenFile(s.root+name, os.O_RDWR, 0)
 	require.NoError(s.t, err)
@@ -180,12 +212,30 @@ func (s *scene) pipe(name string) *os.File {
 	return f
 }
 
-// run runs the playbook, and lets the second writer work in its pauses. It kills the program at the pause with the
+// start runs the playbook up to the ending of the scene.
+func (s *scene) start() (said string, code int) {
+	killAt := -1
+	switch s.ending {
+	case fails:
+		s.write("/srv/control/fail", "")
+	case isKilled:
+		killAt = s.killAt
+		s.write("/srv/control/pause-in-sync", "")
+	case succeeds:
+	}
+	said, code = s.run(killAt, slices.Concat([]string{"run"}, s.playbook, s.flags)...)
+	require.NotEqual(s.t, 2, code, "the playbook is refused")
+	require.NoError(s.t, os.RemoveAll(s.root+"/srv/control/fail"))
+	require.NoError(s.t, os.RemoveAll(s.root+"/srv/control/pause-in-sync"))
+	return said, code
+}
+
+// run runs the program, and lets the second writer work in its pauses. It kills the program at the pause with the
 // number killAt, and then returns the exit code -1.
-func (s *scene) run(steps []step, killAt int) (said string, code int) {
+func (s *scene) run(killAt int, args ...string) (said string, code int) {
 	reached, answer := s.pipe("/srv/control/reached"), s.pipe("/srv/control/answer")
 	var out bytes.Buffer
-	cmd := s.command(append([]string{"run", "drawn.yaml"}, s.flags...)...)
+	cmd := s.command(args...)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	require.NoError(s.t, cmd.Start())
 	ended := make(chan struct{})
@@ -197,12 +247,14 @@ func (s *scene) run(steps []step, killAt int) (said string, code int) {
 	lines := bufio.NewScanner(reached)
 	for pause, done := 0, 0; lines.Scan() && lines.Text() != "end"; pause++ {
 		point, caller, _ := strings.Cut(lines.Text(), " ")
+		s.commandHasRun = point == "command" || s.commandHasRun && point != "between"
 		if pause == killAt {
 			require.NoError(s.t, cmd.Process.Kill())
 			<-ended
 			fmt.Fprintln(answer, "stop")
 			require.Eventually(s.t, func() bool { return hasEnded(caller) }, time.Minute, 10*time.Millisecond)
-			s.judge.sawRun(s.snapshot(), point != "between" && steps[done].Action == "run-command")
+			s.hasKilledCommand = point != "between" && s.steps[done].Action == "run-command"
+			s.judge.sawRun(s.snapshot(), s.hasKilledCommand)
 			break
 		}
 		if point == "between" {
@@ -214,32 +266,13 @@ func (s *scene) run(steps []step, killAt int) (said string, code int) {
 		fmt.Fprintln(answer, "go")
 	}
 	<-ended
-	s.t.Logf("$ certbook run\n%s", &out)
+	s.t.Logf("$ certbook %s\n%s", args, &out)
 	return out.String(), cmd.ProcessState.ExitCode()
 }
 
 func hasEnded(pid string) bool {
 	stat, err := os.ReadFile("/proc/" + pid + "/stat")
 	return err != nil || bytes.Contains(stat, []byte(") Z "))
-}
-
-// rollBack rolls the run back. If that is refused because of a conflict, it follows the advice to force it.
-func (s *scene) rollBack() string {
-	runs, err := filepath.Glob(s.root + "/controller/runs/[0-9]*")
-	require.NoError(s.t, err)
-	require.NotEmpty(s.t, runs) // The IDs sort by time.
-	try := func(flags ...string) string {
-		out, err := s.command(append([]string{"rollback", filepath.Base(runs[0])}, flags...)...).CombinedOutput()
-		s.t.Logf("$ certbook rollback %s: %v\n%s", flags, err, out)
-		return string(out)
-	}
-	said := try()
-	if strings.Contains(said, "use --force") {
-		assert.Empty(s.t, differing(s.judge.latest.entries, s.snapshot().entries), "a refusal changes nothing")
-		assert.True(s.t, s.judge.hasObstacle(), "the rollback is refused without a conflict")
-		said = try("--force")
-	}
-	return said
 }
 
 // routine matches what Certbook says about all files that it changes. That does not count as naming an exception.

@@ -3,6 +3,7 @@
 package rollbacks
 
 import (
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -17,10 +18,11 @@ import (
 
 // entry is a file, a link or a directory. The zero value is a missing one.
 type entry struct {
-	Exists   bool
-	Mode     fs.FileMode
-	UID, GID uint32
-	Content  string // or the target of a link
+	Exists     bool
+	Mode       fs.FileMode
+	UID, GID   uint32
+	Content    string // or the target of a link
+	Attributes string // all extended attributes, which include the ACLs
 }
 
 func (e entry) isFile() bool { return e.Exists && e.Mode.IsRegular() }
@@ -40,11 +42,14 @@ func takeSnapshot(t *testing.T, root string, dirs ...string) snapshot {
 		}
 		stat := info.Sys().(*syscall.Stat_t)
 		e := entry{Exists: true, Mode: info.Mode(), UID: stat.Uid, GID: stat.Gid}
+		if info.Mode()&fs.ModeSymlink == 0 {
+			e.Attributes = attributesOf(t, name)
+		}
 		if info.Mode().IsRegular() {
 			var data []byte
 			data, err = os.ReadFile(name)
 			e.Content = string(data)
-		} else if !info.IsDir() {
+		} else if info.Mode()&fs.ModeSymlink != 0 {
 			e.Content, err = os.Readlink(name)
 		}
 		name = strings.TrimPrefix(name, root)
@@ -55,6 +60,21 @@ func takeSnapshot(t *testing.T, root string, dirs ...string) snapshot {
 		require.NoError(t, filepath.Walk(root+dir, add))
 	}
 	return s
+}
+
+func attributesOf(t *testing.T, name string) string {
+	t.Helper()
+	buffer := make([]byte, 4096)
+	size, err := syscall.Listxattr(name, buffer)
+	require.NoError(t, err)
+	var all []string
+	for key := range strings.FieldsFuncSeq(string(buffer[:size]), func(r rune) bool { return r == 0 }) {
+		size, err := syscall.Getxattr(name, key, buffer)
+		require.NoError(t, err)
+		all = append(all, fmt.Sprintf("%s=%x", key, buffer[:size]))
+	}
+	slices.Sort(all)
+	return strings.Join(all, " ")
 }
 
 // differing returns the paths at which two snapshots differ.

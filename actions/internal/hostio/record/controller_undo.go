@@ -188,7 +188,12 @@ func (c localChange) restore() error {
 	if err != nil {
 		return err
 	}
-	return os.Chmod(c.Path, fs.FileMode(mode))
+	info, err := os.Lstat(c.Path)
+	if err != nil {
+		return err
+	}
+	inherited := info.Mode() & fs.ModeSetgid // A directory gets this bit from its parent, and the list does not have it.
+	return os.Chmod(c.Path, fs.FileMode(mode)|inherited)
 }
 
 func (c localChange) restoreContent() error {
