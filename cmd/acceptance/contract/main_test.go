@@ -1,7 +1,8 @@
 // Package contract_test holds the actions for users' playbooks to docs/reference/contract.md.
 //
-// Each action has a file of cases in testdata, whose keys the type testCase describes. Every case is planned, run and
-// run again with the program, on a sandbox of its own, and must keep the rules in rules_test.go. To run one:
+// Each action has a file of cases in testdata, whose keys the type testCase describes. Every case is planned, run,
+// run again and rolled back with the program, on a sandbox of its own, and must keep the rules in rules_test.go.
+// To run one:
 //
 //	go test -run 'TestContract/copy-file/a_pattern' ./cmd/acceptance/contract
 package contract_test

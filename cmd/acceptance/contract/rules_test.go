@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// keepsContract plans a case, runs it, and runs it again.
+// keepsContract plans a case, runs it, runs it again, and rolls it back.
 func (s site) keepsContract(action string, c *testCase) {
 	s.script(c.Given)
 	s.writePlaybook(action, c)
@@ -56,14 +57,58 @@ func (s site) keepsContract(action string, c *testCase) {
 	if hasActed {
 		require.NotContains(s, run.stdout, "nothing to change")
 	}
-	switch {
-	case c.Undone != "":
-		id := strings.TrimSuffix(strings.Fields(run.stdout)[1], ":")
-		require.True(s, s.certbook("rollback", id, "--yes").succeeded)
-		s.script(c.Undone)
-	case !c.Repeats && len(plan.changes) > 0:
+	if c.Undone == "" && !c.Repeats && len(plan.changes) > 0 {
 		s.secondRunChangesNothing()
 	}
+	needsUndo := action == "run-command" || action == "http-request"
+	if c.Undone != "" || !needsUndo && !strings.Contains(run.stdout, "nothing to change") {
+		s.rollbackRestores(c, run, files)
+	}
+}
+
+// rollbackRestores rolls a run back, and compares the files with those before it.
+func (s site) rollbackRestores(c *testCase, run result, before map[string]string) {
+	after := s.files()
+	rollback := s.rollBack(run)
+	require.Empty(s, differing(restorable(before), restorable(s.files())), "a rollback restores all files")
+	s.script(c.Undone)
+
+	nextNeedsFiles := c.Then != nil && c.Undone == "" && len(differing(after, s.files())) > 0
+	switch {
+	case !nextNeedsFiles:
+	case !c.Earlier.IsZero(): // The next case may rely on which processes are older than the files of that step.
+		require.True(s, s.run().succeeded)
+	default:
+		s.rollBack(rollback)
+		require.Empty(s, differing(restorable(after), restorable(s.files())), "a rollback can be rolled back")
+	}
+}
+
+func (s site) rollBack(run result) result {
+	args := []string{"rollback", runID.FindStringSubmatch(run.stdout)[1], "--yes"}
+	if !s.running {
+		args = append(args, "--set", "restart=none", "--set", "verify_served=false")
+	}
+	rollback := s.certbook(args...)
+	require.True(s, rollback.succeeded, "the rollback succeeds")
+	return rollback
+}
+
+var (
+	runID     = regexp.MustCompile(`(?m)^run (\S+):`)
+	hasCopies = regexp.MustCompile(`/var/backups/|/certbook-exchange($|/\.replaced)`)
+	inode     = regexp.MustCompile(` inode \d+`)
+)
+
+// restorable returns descriptions without what no rollback brings back: the inodes, and the absence of backups.
+func restorable(files map[string]string) map[string]string {
+	all := map[string]string{}
+	for name, description := range files {
+		if !hasCopies.MatchString(name) {
+			all[name] = inode.ReplaceAllString(description, "")
+		}
+	}
+	return all
 }
 
 func (s site) run() result { return s.certbook("run", s.at("case.yaml"), "--yes") }

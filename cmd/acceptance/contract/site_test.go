@@ -32,6 +32,7 @@ import (
 type site struct {
 	*testing.T
 	dir       string
+	running   bool
 	addresses *strings.Replacer
 }
 
@@ -47,7 +48,7 @@ func newSite(t *testing.T, running bool) site {
 	if running {
 		clitest.StartSandbox(t, box)
 	}
-	s := site{T: t, dir: dir}
+	s := site{T: t, dir: dir, running: running}
 	require.NoError(t, os.Mkdir(s.at("controller"), 0o700))
 	plain, encrypted := httptest.NewServer(s), httptest.NewTLSServer(s)
 	t.Cleanup(plain.Close)
@@ -147,7 +148,7 @@ func (s site) files() map[string]string {
 				return err
 			}
 			stat := info.Sys().(*syscall.Stat_t)
-			all[name] = fmt.Sprint(info.Mode(), stat.Uid, stat.Gid, stat.Ino)
+			all[name] = fmt.Sprint(info.Mode(), stat.Uid, stat.Gid, " inode ", stat.Ino)
 			if info.Mode().IsRegular() {
 				data, err := os.ReadFile(name)
 				all[name] += fmt.Sprintf(" %x", sha256.Sum256(data))
