@@ -6,6 +6,7 @@
 #
 # Every run that changes a host already does this there, by the same rules. Use
 # this playbook for hosts that are no longer changed, or to keep fewer backups.
+# Only it removes the copies of what rollbacks have overwritten.
 version: 1
 name: prune
 description: Remove old backups and replaced files, which contain private keys.

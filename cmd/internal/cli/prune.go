@@ -10,8 +10,9 @@ func pruneCommand(std streams) *cobra.Command {
 		Use:   "prune",
 		Short: "Remove old backups and replaced files, which hold private keys",
 		Long: `Removes old files that runs keep on the hosts in /var/backups/certbook and
-/var/lib/certbook/replaced. It keeps those of the newest ten runs, unless they
-are older than 90 days. A run whose files were removed cannot be rolled back.
+/var/lib/certbook/replaced, and old versions of fetched files. It keeps those of
+the newest ten runs and of the last renewal, unless they are older than 90 days.
+A run whose files were removed cannot be rolled back.
 
 Whatever their age, it also removes the keys that a rotation has dropped from
 these directories. It never removes the last copy of a trusted CA key.
