@@ -81,6 +81,7 @@ func AsError(findings []engine.Finding) error {
 // plan returns a change for each path that is to get the old entry of that change. A directory follows what is in it.
 func (c Controller) plan(ctx context.Context, s Selection) (undos []localChange, conflicts []engine.Finding, err error) {
 	byPath := map[string][]localChange{}
+	hasSecrets := false
 	for _, run := range s.Runs {
 		changes, err := c.read(run)
 		if err != nil {
@@ -88,6 +89,7 @@ func (c Controller) plan(ctx context.Context, s Selection) (undos []localChange,
 		}
 		for _, change := range changes {
 			byPath[change.Path] = append(byPath[change.Path], change)
+			hasSecrets = hasSecrets || change.Secret
 		}
 	}
 	removed := map[string]int{} // by directory: how many of its entries are removed
@@ -111,7 +113,9 @@ func (c Controller) plan(ctx context.Context, s Selection) (undos []localChange,
 		} else if hasConflict {
 			conflicts = append(conflicts, changes[first].conflict())
 		}
-		if undo.Old == now {
+		// 'certbook rollback' saves the secrets that it replaces in the exchange directory, so that has to stay.
+		savesSecrets := s.Step == "" && hasSecrets
+		if undo.Old == now || savesSecrets && IsWithin(controller.Abs(c.Exchange), name) {
 			continue
 		}
 		if inside, _ := os.ReadDir(name); now.Kind == Directory && len(inside) > removed[name] {
