@@ -65,7 +65,7 @@ func TestNetworkPluginOnKubespraysEtcd(t *testing.T) {
 	require.Contains(t, describeHost(t, "m1", m1)[pki.EtcdCA].Obstacle, "logs in to etcd with "+file)
 	chosen := choose(t, chooseCAs{Names: []string{pki.ClusterCA, pki.EtcdCA}, Extend: true, Validity: schema.Lifetime(7300 * day)}, m1)
 	a := &installCAs{CAs: chosen, Host: "m1", Master: true}
-	a.replaced.Dir = "/var/lib/certbook/replaced/run/step"
+	a.Files.Dir = "/var/lib/certbook/replaced/run/step"
 	a.workspace.Run, a.workspace.Step = "run", "step"
 	findings := nodetest.RunStep(t, a, m1).Findings
 	require.Len(t, findings, 1)
