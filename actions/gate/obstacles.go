@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/clusterview"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
@@ -55,6 +56,13 @@ func (a *Preflight) report(ctx context.Context, p engine.Probe) (engine.Result, 
 	}
 	running, err := read(ctx, p, s.layout)
 	res.Findings = running.Findings()
+	if len(running.Exiting) > 0 { // The advice for those components ends with a restart of the kubelet.
+		if obstacle := startinputs.ObstacleToKubelet(ctx, p); obstacle != nil {
+			for i, f := range res.Findings {
+				res.Findings[i].Cure = display.Message("%v; after that, %s", obstacle, f.Cure)
+			}
+		}
+	}
 	return res, err
 }
 

@@ -73,7 +73,7 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 
 // restartKubeletIfSafe restarts the kubelet, unless it would not start again.
 func restartKubeletIfSafe(ctx context.Context, h engine.Host) error {
-	if (startinputs.Restart{Units: []string{"kubelet"}}).WouldFail(ctx, h) {
+	if startinputs.ObstacleToKubelet(ctx, h) != nil {
 		return nil
 	}
 	return node.RestartUnit(ctx, h, "kubelet", false)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -224,7 +223,7 @@ func (a *RestartService) checkUnit(ctx context.Context, p engine.Probe, u system
 		change.Why = display.Message("it does not stay up")
 	}
 	if a.isKubelet() {
-		if startinputs.RepairSparesKubelet(ctx, p) {
+		if a.isSparedByRepair(ctx, p, u) {
 			return engine.Result{}, nil
 		}
 		change.Cost = node.KeepsAPI(node.KubeletRestart)

@@ -6,6 +6,7 @@ import (
 
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/startinputs"
+	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -76,4 +77,14 @@ func (a *RestartService) CheckStart(ctx context.Context, p engine.Probe, changes
 		OnlyReloads: onlyReloads, NoDaemonReload: !a.DaemonReload, Force: a.Force,
 	}
 	return restart.Check(ctx, p)
+}
+
+// isSparedByRepair reports whether a repair leaves out the restart of a kubelet that would not start again. A kubelet
+// with a new kubeconfig is not spared, because it would go on with its old certificate, and nothing would show that.
+func (a *RestartService) isSparedByRepair(ctx context.Context, p engine.Probe, u systemd.Unit) bool {
+	if !inrun.IsRepair(p) || len(a.Reads) == 0 {
+		return false
+	}
+	unread, err := a.unreadFile(ctx, p, u)
+	return err == nil && unread == "" && startinputs.RepairSparesKubelet(ctx, p)
 }

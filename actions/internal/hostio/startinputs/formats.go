@@ -113,14 +113,39 @@ func faultOfDocument(data []byte, f format) string {
 			return display.Message("has no %s", key)
 		}
 	}
-	if f == auditPolicy && slices.ContainsFunc(document.Items(root, "rules"), hasNoAuditLevel) {
-		return display.Message("has a rule without a valid level")
+	if f == auditPolicy {
+		return faultOfAuditPolicy(root)
 	}
 	return ""
 }
 
-func hasNoAuditLevel(rule *yaml.Node) bool {
-	return !slices.Contains([]string{"None", "Metadata", "Request", "RequestResponse"}, document.Text(rule, "level"))
+// apiGroup matches the name of an API group in an audit policy, which has no version.
+var apiGroup = lazy.Regexp(`^([a-z0-9.-]*|\*)$`)
+
+// faultOfAuditPolicy looks for the values that kube-apiserver rejects. No other config is edited by hand as often.
+func faultOfAuditPolicy(policy *yaml.Node) string {
+	invalid := func(key, value string) string {
+		return display.Message("has the invalid %s %q", key, document.Clip(value))
+	}
+	stages := document.Texts(policy, "omitStages")
+	for _, rule := range document.Items(policy, "rules") {
+		level := document.Text(rule, "level")
+		if !slices.Contains([]string{"None", "Metadata", "Request", "RequestResponse"}, level) {
+			return invalid("level", level)
+		}
+		for _, resource := range document.Items(rule, "resources") {
+			if group := document.Text(resource, "group"); !apiGroup().MatchString(group) {
+				return invalid("group", group)
+			}
+		}
+		stages = append(stages, document.Texts(rule, "omitStages")...)
+	}
+	for _, stage := range stages {
+		if !slices.Contains([]string{"RequestReceived", "ResponseStarted", "ResponseComplete", "Panic"}, stage) {
+			return invalid("stage", stage)
+		}
+	}
+	return ""
 }
 
 // fileSetting is a key that names a file, in the configuration files of Kubernetes.

@@ -68,9 +68,13 @@ func (r Restart) IsDoubtful(ctx context.Context, p engine.Probe) bool {
 	})
 }
 
-// WouldFail reports whether a process would not start again.
-func (r Restart) WouldFail(ctx context.Context, p engine.Probe) bool {
-	return slices.ContainsFunc(r.examine(ctx, p), func(found *process) bool { return len(found.obstacles) > 0 })
+// ObstacleToKubelet returns an error if the kubelet is running, and would not start again.
+func ObstacleToKubelet(ctx context.Context, p engine.Probe) error {
+	obstacles := obstaclesOf(Restart{Units: []string{kubelet}}.examine(ctx, p))
+	if len(obstacles) == 0 || startup.KubeletIsDown(ctx, p, kube.Layout{}) { // One that keeps exiting is active at times.
+		return nil
+	}
+	return obstacles[0]
 }
 
 // RepairSparesKubelet reports whether a repair must leave a running kubelet alone, and warns if so. Without a kubelet, it
@@ -79,14 +83,11 @@ func RepairSparesKubelet(ctx context.Context, p engine.Probe) bool {
 	if !inrun.IsRepair(p) {
 		return false
 	}
-	obstacles := obstaclesOf(Restart{Units: []string{kubelet}}.examine(ctx, p))
-	if len(obstacles) == 0 || startup.KubeletIsDown(ctx, p, kube.Layout{}) { // One that keeps exiting is active at times.
-		return false
+	obstacle := ObstacleToKubelet(ctx, p)
+	if obstacle != nil {
+		engine.Warn(ctx, display.Message("the repair leaves the kubelet running: %v", obstacle))
 	}
-	for _, err := range obstacles {
-		engine.Warn(ctx, display.Message("the repair leaves the kubelet running: %v", err))
-	}
-	return true
+	return obstacle != nil
 }
 
 // Check returns an error if the restart must not be made, and gives the step its warnings. The preparation is nil if

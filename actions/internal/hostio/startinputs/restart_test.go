@@ -243,3 +243,14 @@ func TestBalancerJudgesItsConfig(t *testing.T) {
 	s.put("haproxy.service", unit+"Environment=ADDRESS=127.0.0.1")
 	require.NoError(t, s.check(restart), "the configuration may need that variable")
 }
+
+func TestValuesOfAnAuditPolicy(t *testing.T) {
+	for rule, want := range map[string]string{
+		`level: None, omitStages: [Panic], resources: [{group: ""}, {group: a.k8s.io}]`: "",
+		`level: none`: `has the invalid level "none"`,
+		`level: None, resources: [{group: apps/v1}]`: `has the invalid group "apps/v1"`,
+		`level: None, omitStages: [Received]`:        `has the invalid stage "Received"`,
+	} {
+		require.Equal(t, want, faultOfDocument([]byte("{apiVersion: v1, kind: Policy, rules: [{"+rule+"}]}"), auditPolicy))
+	}
+}
