@@ -57,7 +57,7 @@ var drifts = []drift{
 	imageDrift("image of the scheduler removed", theScheduler, theScheduler, "cannot be pulled"),
 	imageDrift("image of the API server removed", theAPIServer, theAPIServer, "cannot be pulled"),
 	imageDrift("image of etcd removed", "etcd", "etcd", "cannot be pulled"),
-	{"config does not parse", theKubelet, "$CONFIG", `echo ' - [' >>$f`, "", "config.yaml"},
+	{"config does not parse", theKubelet, "$CONFIG", `echo 'a: [' >>$f`, "", "config.yaml"},
 	{"encryption key replaced", theAPIServer, "$SITE/encryption.yaml", `write_encryption_config second`, "", "export the Secrets"},
 	{"setting out of range", theKubelet, "$CONFIG", `echo 'imageGCHighThresholdPercent: 200' >>$f`, "", "ThresholdPercent"},
 	{"environment file removed", theKubelet, "$SITE/kubelet.env", `rm $f`, "", "kubelet.env"},

@@ -35,7 +35,7 @@ func TestEntriesComeBackWhole(t *testing.T) {
 	} {
 		s := siteWithAttributes(t)
 		before := s.attributes()
-		backup, _ := s.backUp("/srv")
+		backup, _ := s.backUp()
 		s.command(func() { s.shell(script) })
 		require.NoError(t, backup.Revert(t.Context(), s.host), script)
 		require.Equal(t, before, s.attributes(), script)
@@ -52,7 +52,7 @@ func TestAttributesNeedNoProgramsOfTheirOwn(t *testing.T) {
 		nodetest.Program(t, s.at, name, "exit 127")
 	}
 	before := s.attributes()
-	backup, _ := s.backUp("/srv")
+	backup, _ := s.backUp()
 	s.command(func() { s.shell("rm -r tls") })
 	require.NoError(t, backup.Revert(t.Context(), s.host))
 	require.Equal(t, before, s.attributes())

@@ -50,7 +50,8 @@ func (s *site) apply(w engine.Workspace, action engine.Applier) engine.Result {
 	return res
 }
 
-func (s *site) backUp(dir string, leaveOut ...string) (*files.BackupDir, engine.Result) {
+func (s *site) backUp(leaveOut ...string) (*files.BackupDir, engine.Result) {
+	const dir = "/srv"
 	w := engine.Workspace{Run: "run", Step: "backup"}
 	a := files.BackupDirSpec().New(w).(*files.BackupDir)
 	a.Src, a.Dest, a.Run, a.LeaveOut = dir, "/backups", "run", leaveOut
@@ -88,7 +89,7 @@ func (s *site) keepOpen(name string) {
 func TestOnlyTheTimeOfACommandCounts(t *testing.T) {
 	const odd = "/srv/a\nb\t[c] password: d"
 	s := newSite(t, "/srv/before", "/srv/both", "/srv/during", "/srv/after", odd)
-	backup, _ := s.backUp("/srv")
+	backup, _ := s.backUp()
 	s.put("/srv/before", "theirs")
 	s.put("/srv/both", "theirs")
 	s.command(func() {
@@ -117,7 +118,7 @@ func TestACommandMayEditAWrittenFile(t *testing.T) {
 func TestFilesInUseStay(t *testing.T) {
 	const db, oldWAL = "/srv/etcd/member/snap/db", "/srv/etcd/member/wal/0.wal"
 	s := newSite(t, db, oldWAL, "/srv/journal", "/srv/closed")
-	backup, plan := s.backUp("/srv")
+	backup, plan := s.backUp()
 	require.Regexp(t, "/srv/etcd is the data directory of etcd.*etcd-snapshot", plan.Warnings)
 	s.keepOpen(db)
 	s.keepOpen("/srv/journal")
@@ -257,7 +258,7 @@ func TestAFileThatIsLeftOutIsNotLost(t *testing.T) {
 		s := newSite(t, "/srv/other")
 		s.put("/srv/ca.key", "key")
 		s.put("/srv/tmp/key", "key")
-		backup, _ := s.backUp("/srv", "**/ca.key", "tmp")
+		backup, _ := s.backUp("**/ca.key", "tmp")
 		for _, script := range commands {
 			s.command(func() { s.shell(script) })
 		}
@@ -294,7 +295,7 @@ func TestTheDirectoriesOfTheControllerMayMove(t *testing.T) {
 
 func TestForceUndoesAKilledCommand(t *testing.T) {
 	s := newSite(t, "/srv/emptied", "/srv/edited", "/srv/removed", "/srv/dir/file", "/srv/ca.key")
-	s.backUp("/srv", "**/ca.key")
+	s.backUp("**/ca.key")
 	s.shell("printf theirs >edited; rm removed")
 	ctx, kill := context.WithCancel(t.Context())
 	_, err := record.Watch(ctx, s.host, "command", s.steps, func() {

@@ -107,7 +107,8 @@ func filesOfFlag(args kube.Args, flag string) (files []string) {
 func presumedInputs(args kube.Args) (inputs []input) {
 	for _, flag := range flagNames(args) {
 		file := args.Value(flag)
-		if isConfigFile(file) || configFlag().MatchString(flag) {
+		mayBePattern := strings.ContainsAny(file, "*?[{,")
+		if (isConfigFile(file) || configFlag().MatchString(flag)) && !mayBePattern {
 			dashes := "--"[:min(2, len(flag))]
 			in := input{path: file, namedBy: dashes + flag, format: anyPath, need: presumed}
 			in.changesRoutinely = isKubeadmsKubeconfig(file) || strings.HasSuffix(flag, "kubeconfig")

@@ -155,7 +155,7 @@ func (p *process) withNamedFiles(ctx context.Context, todo []input) (all []input
 	return all
 }
 
-// isPlainPath reports whether a text is an absolute path without a variable, a specifier of systemd or a wildcard.
+// isPlainPath reports whether a text is an absolute path without a variable, an escape or a specifier of systemd.
 func isPlainPath(text string) bool {
-	return path.IsAbs(text) && !strings.ContainsAny(text, "$%*?[\\\n\x00") && !strings.Contains(text, redacted)
+	return path.IsAbs(text) && !strings.ContainsAny(text, "$%\\\n\x00") && !strings.Contains(text, redacted)
 }

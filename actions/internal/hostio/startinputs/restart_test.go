@@ -218,7 +218,7 @@ func TestPodNeedsAKubelet(t *testing.T) {
 	s.program("systemctl", `printf '%s\n' LoadState=loaded ActiveState=inactive`)
 	restart := s.apiServer("")
 	restart.Node.Layout.Kubelet.Args = []string{"--config=" + s.at("config.yaml")}
-	s.put("config.yaml", "resolvConf: @/resolv.conf")
+	s.put("config.yaml", "resolvConf: @/resolv.conf\n - [")
 	require.ErrorContains(t, s.check(restart), "the kubelet is not running")
 	s.planned = []engine.Change{{Subject: kubelet}}
 	require.ErrorContains(t, s.check(restart), "(resolvConf) is missing")

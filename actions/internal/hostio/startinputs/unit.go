@@ -111,7 +111,7 @@ func (p *process) readDefinition(ctx context.Context, loaded loadedUnit) (s unit
 	var patterns []string
 	for _, file := range s.EnvironmentFiles {
 		in := input{path: file.Path, namedBy: "EnvironmentFile", format: anyFile}
-		if file.IsOptional {
+		if isPattern := strings.ContainsAny(file.Path, "*?["); file.IsOptional || isPattern {
 			in.format, in.need = anyPath, optional
 		}
 		inputs, patterns = append(inputs, in), append(patterns, file.Path)
