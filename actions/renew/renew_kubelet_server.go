@@ -34,6 +34,8 @@ type RenewKubeletServer struct {
 	applied   bool
 	failure   error // why Apply has restored the old pair, or nil
 	workspace engine.Workspace
+
+	service *restart.RestartService // A second restart must be watched as closely as the first.
 }
 
 // RenewKubeletServerSpec describes the action renew-kubelet-server.
@@ -241,8 +243,10 @@ func (a *RenewKubeletServer) regenerate(ctx context.Context, h engine.Host, reti
 
 // restart restarts the kubelet and waits until it serves the certificate on disk.
 func (a *RenewKubeletServer) restart(ctx context.Context, h engine.Host) error {
-	service := &restart.RestartService{Name: "kubelet", DaemonReload: true, Wait: a.Wait}
-	if err := service.Apply(ctx, h); err != nil {
+	if a.service == nil {
+		a.service = &restart.RestartService{Name: "kubelet", DaemonReload: true, Wait: a.Wait}
+	}
+	if err := a.service.Apply(ctx, h); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())

@@ -34,7 +34,8 @@ type RestartService struct {
 	before  systemd.Unit
 	health  string // URL, or ""
 
-	dependents []string // These services require the unit, and were running before the step.
+	hasUntriedSettings bool     // The kubelet has never run with its present program, flags or configuration.
+	dependents         []string // These services require the unit, and were running before the step.
 
 	beforeRun, beforeStep serviceState
 	exitsAsBefore         bool // A rollback has brought back the files with which the service kept exiting.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/node"
@@ -62,6 +63,7 @@ func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
 			return err
 		}
 		a.health, kubelet = cmp.Or(a.health, layout.Kubelet.HealthURL), startup.ForKubelet(h, layout)
+		a.hasUntriedSettings = a.hasUntriedSettings || startinputs.KubeletGetsNewSettings(ctx, h)
 	}
 	if err := a.reloadDaemon(ctx, h); err != nil {
 		return err

@@ -82,9 +82,10 @@ func (a *RestartService) CheckStart(ctx context.Context, p engine.Probe, changes
 // isSparedByRepair reports whether a repair leaves out the restart of a kubelet that would not start again. A kubelet
 // with a new kubeconfig is not spared, because it would go on with its old certificate, and nothing would show that.
 func (a *RestartService) isSparedByRepair(ctx context.Context, p engine.Probe, u systemd.Unit) bool {
-	if !inrun.IsRepair(p) || len(a.Reads) == 0 {
+	if !inrun.IsRepair(p) {
 		return false
 	}
-	unread, err := a.unreadFile(ctx, p, u)
+	credentials := []string{kube.ConfigDir + "/kubelet.conf", kube.DefaultCertificatesDir + "/ca.crt"}
+	unread, err := (&RestartService{Name: a.Name, Reads: slices.Concat(a.Reads, credentials)}).unreadFile(ctx, p, u)
 	return err == nil && unread == "" && startinputs.RepairSparesKubelet(ctx, p)
 }

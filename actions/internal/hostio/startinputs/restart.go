@@ -77,6 +77,11 @@ func ObstacleToKubelet(ctx context.Context, p engine.Probe) error {
 	return obstacles[0]
 }
 
+// KubeletGetsNewSettings reports whether a restart gives the running kubelet anything new besides its credentials.
+func KubeletGetsNewSettings(ctx context.Context, p engine.Probe) bool {
+	return Restart{Units: []string{kubelet}}.examine(ctx, p)[0].hasNewInput
+}
+
 // RepairSparesKubelet reports whether a repair must leave a running kubelet alone, and warns if so. Without a kubelet, it
 // could not restart the control plane either.
 func RepairSparesKubelet(ctx context.Context, p engine.Probe) bool {

@@ -204,6 +204,7 @@ esac`)
 		require.ErrorContains(t, err, "correct that in "+s.at("flags.env"))
 		require.NotContains(t, err.Error(), "--port")
 	}
+	require.True(t, KubeletGetsNewSettings(t.Context(), s))
 	require.False(t, RepairSparesKubelet(t.Context(), s))
 	s.isRepair = true
 	require.True(t, RepairSparesKubelet(t.Context(), s))
