@@ -73,6 +73,14 @@ func says(text string) hosttest.Handler {
 	}
 }
 
+// describesNoFiles answers the rollback record with the directory of each path. The simulation saves no old versions.
+func describesNoFiles(_ context.Context, c engine.Command) (out engine.Output, _ error) {
+	for _, name := range c.Argv[5:] {
+		out.Stdout = fmt.Appendf(out.Stdout, "%s\x00", path.Dir(name))
+	}
+	return out, nil
+}
+
 func (s *simulation) issue(ca *kubetest.Signer, name string, days int, groups ...string) kubetest.Signer {
 	leaf := kubetest.Leaf(s, name, groups...)
 	leaf.NotBefore, leaf.NotAfter = time.Now().AddDate(0, 0, days-366), time.Now().AddDate(0, 0, days)
@@ -99,6 +107,7 @@ func (s *simulation) node(name string) *hosttest.Fake {
 	f.HandleFunc(func(c engine.Command) bool { return strings.Contains(c.Purpose, "as the node") }, func(ctx context.Context, c engine.Command) (engine.Output, error) {
 		return says("HTTP/1.0 200 OK\r\n\r\n"+lease(name))(ctx, c)
 	})
+	f.HandleFunc(func(c engine.Command) bool { return c.Purpose == "compute the hashes of files" }, describesNoFiles)
 	nodetest.Systemd(f, "kubelet")
 	f.Answer("http://127.0.0.1:10248/healthz", nodetest.Healthy)
 	s.hosts[name] = f
