@@ -126,7 +126,7 @@ func TestCheckLeavesWhatOnlyATimerKnows(t *testing.T) {
 	for range 2 {
 		m.check(found(true, 300))
 		require.Contains(t, m.text(), "the last run could not start: unknown flag --yse")
-		require.Contains(t, m.text(), "check again: certbook run check -i ")
+		require.Contains(t, m.text(), "repeat the command of the timer")
 		require.NotContains(t, m.text(), allIsWell)
 	}
 	m.run(found(true, 300))
@@ -242,7 +242,8 @@ func TestKnownMasterThatWasNotReadIsNamed(t *testing.T) {
 	m.check(limited)
 	require.Contains(t, m.text(), "not checked   m2\n")
 	m.check(only("m2", found(true, 300)))
-	require.NotContains(t, m.text(), "not checked")
+	require.NotContains(t, m.text(), "not checked   m2")
+	require.Contains(t, m.text(), "not checked   m1; the data is from 27 Nov 2026, 11:00 UTC")
 }
 
 func TestLastCheckIsOnlyOKWithoutProblems(t *testing.T) {

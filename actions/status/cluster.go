@@ -24,7 +24,7 @@ type Cluster struct {
 	Machine string               `json:"machine" doc:"the machine from which the hosts were checked"`
 	Checked time.Time            `json:"checked" doc:"when the last run or check ended"`
 	Outcome engine.Outcome       `json:"outcome" enum:"ok|unchanged|reverted|partial|interrupted|running|cut off" doc:"how it ended"`
-	ByCheck bool                 `json:"by_check,omitempty" doc:"whether it was 'certbook check' or the check of a repair, which write no log"`
+	ByCheck bool                 `json:"by_check,omitempty" doc:"whether it was a check that has sent no notification and written no metrics"`
 	Error   string               `json:"error,omitempty" doc:"why it failed"`
 	Waits   bool                 `json:"waits,omitempty" doc:"it only waits for someone, such as the owner of an external CA"`
 	Run     *Run                 `json:"run,omitempty" doc:"the last run; checks that found nothing to do are not counted"`
@@ -50,6 +50,10 @@ type Cluster struct {
 	visit  visit
 	route  []advice.Step // It is set by Diagnose.
 	flags  string        // that commands need to find its runs, such as " --run-dir runs"
+
+	// WithRuns sets these.
+	lastRenewal *Run   // It is nil if there was none, or if it is Run.
+	marker      string // This file drops the cluster from the status.
 }
 
 // Run is a run that has ended.
@@ -119,7 +123,10 @@ func (c Cluster) findings(filter func([]engine.Finding) []engine.Finding) []prob
 			if lacksInventory := c.Inventory != "" && f.Advice.HasCommand() && f.Advice.Flags == ""; lacksInventory {
 				f = f.With(c.readerScope().Complete(f.Advice))
 			}
-			i := slices.IndexFunc(list, func(p problem) bool { return p.Finding == f })
+			if withFiles := c.withSiteFiles(f.Advice); withFiles != f.Advice {
+				f = f.With(withFiles)
+			}
+			i := slices.IndexFunc(list, func(p problem) bool { return p.What == f.What && c.fixOf(p.Finding) == c.fixOf(f) })
 			if i < 0 {
 				i = len(list)
 				list = append(list, problem{Finding: f})

@@ -20,8 +20,8 @@ import (
 func merge(known, seen Cluster, follows bool) Cluster {
 	sources := union(union(known.memory.Sources, seen.memory.Sources...), known.source(), seen.source())
 	mayDropName := seen.Run != nil && seen.source().HasPathOf(known.source()) // A check has no flag --cluster.
-	if !mayDropName {
-		seen.Given = cmp.Or(seen.Given, known.source().ChosenName())
+	if !mayDropName && seen.Given == "" && !known.hasGeneratedName() {
+		seen.Given, seen.memory.NameFromFlag = known.Given, known.memory.NameFromFlag
 	}
 	if follows {
 		known = known.withInventoryOf(seen)
@@ -34,10 +34,10 @@ func merge(known, seen Cluster, follows bool) Cluster {
 	if seen.Run == nil && known.runHasWaited() {
 		c.memory.WaitingRun = known.Run.ID
 	}
-	if seen.ByCheck { // A check knows the hosts, and nothing of timers, locks or channels.
-		c.Locks, c.Postponed = union(known.Locks, seen.Locks...), union(known.Postponed, seen.Postponed...)
-		c.Faults = union(known.faultsOfTimer(), seen.Faults...)
+	if seen.ByCheck { // A check knows nothing of maintenance windows.
+		c.Postponed = union(known.Postponed, seen.Postponed...)
 	}
+	c.Faults = union(known.faultsAfter(seen), seen.Faults...)
 	if !seen.visit.isRenewal {
 		c.memory.Settings = cmp.Or(known.memory.Settings, seen.memory.Settings)
 	}
@@ -68,7 +68,7 @@ func (c *Cluster) mergeHosts(known, seen Cluster) {
 		}
 		isMember := seen.visit.partial || slices.Contains(seen.visit.members, h.Host)
 		if c.host(h.Host).Host == "" && isMember && (h.Expiry != nil || !isWorkerThatIsDown) {
-			add(h, known.observationOf(h))
+			add(h, known.observationOf(h).old())
 		}
 	}
 	for _, host := range seen.visit.unread {
@@ -90,7 +90,7 @@ func mergeHost(known, seen Cluster, h overview.HostCheck) (overview.HostCheck, o
 	if isOlder || isUnreadAndUnchanged {
 		old.Error, old.Unreachable = h.Error, h.Unreachable
 		old.Findings = withOlder(h.Findings, old.Findings) // Otherwise nobody would hear of the new ones.
-		return old, before
+		return old, before.old()
 	}
 
 	if !now.Master.IsKnown() {
@@ -156,21 +156,6 @@ func (c Cluster) acceptFromElsewhere(seen Cluster) Cluster {
 	})
 	accepted.memory.MarkedElsewhere = marked
 	return accepted
-}
-
-// faultsOfTimer returns the problems that no check can disprove. Among them is a timer that has not got as far as a run
-// for a reason that the hosts do not show, such as a mistake in its command line.
-func (c Cluster) faultsOfTimer() []string {
-	isErrorOfRun := c.Run != nil && c.Run.Outcome != engine.OutcomeOK && !c.Checked.After(c.Run.Ended)
-	isErrorOfHost := slices.ContainsFunc(c.Hosts, func(h overview.HostCheck) bool {
-		wasNotRead := h.Unreachable || h.Expiry == nil || c.observationOf(h).At.Before(c.Checked)
-		return h.Error != "" && (wasNotRead || c.overview().Urgency() != certs.Fine)
-	})
-	hasTimerFailed := c.Error != "" && !c.ByCheck && !c.Waits && !isErrorOfRun
-	if !hasTimerFailed || isErrorOfHost {
-		return c.Faults
-	}
-	return union(c.Faults, display.Message("the last run could not start: %s", shortLine(c.Error)))
 }
 
 // hasRecordOf reports whether the certificates of a master are known. It may be named by its node. An earlier record

@@ -11,7 +11,6 @@ import (
 	"certbook/actions/status/internal/news"
 	"certbook/engine"
 	"certbook/engine/notify"
-	"certbook/schema/advice"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
@@ -45,7 +44,7 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 		m.Severity = "warning"
 	}
 	m.Title = c.title(m.About[0], ran)
-	m.Text = strings.TrimSpace(m.Title + "\n\n" + strings.TrimSpace(strings.TrimPrefix(c.details(ran), m.Title)))
+	m.Text = strings.TrimSpace(m.Title + "\n\n" + c.details(m.Title))
 	if c.Given != "" {
 		m.Title, m.Text = c.Name()+": "+m.Title, c.Name()+": "+m.Text
 	}
@@ -92,11 +91,22 @@ func (c Cluster) hostNames() string {
 // title says in one line what happened.
 func (c Cluster) title(about string, ran bool) string {
 	worked := cmp.Or(display.Names(c.visit.worked, most), c.hostNames()) // The status also has the hosts that a run has left out.
-	switch {
-	case about == notify.Failed && !ran:
-		return "could not check " + cmp.Or(worked, c.Name())
-	case about == notify.Failed:
+	found, _ := c.current()
+	var unread []string
+	for _, h := range found.Hosts {
+		if h.Expiry == nil {
+			unread = append(unread, h.Host)
+		}
+	}
+	switch hasFailed := about == notify.Failed; {
+	case hasFailed && found.Urgency() == certs.Urgent:
+		return found.Sentence()
+	case hasFailed && ran:
 		return fmt.Sprintf("%s on %s: %s", display.Line(c.Run.Playbook), worked, outcome(c.Outcome))
+	case hasFailed && (len(unread) > 0 || len(c.Hosts) == 0):
+		return "could not check " + cmp.Or(display.Names(unread, most), c.Name())
+	case hasFailed:
+		return "could not start a run on " + worked
 	case about == notify.Renewed && c.Run.Renewed > 0:
 		return fmt.Sprintf("renewed %s on %s", display.Count(c.Run.Renewed, "certificate"), cmp.Or(display.Names(c.visit.renewed, most), worked))
 	case about == notify.Renewed:
@@ -106,11 +116,11 @@ func (c Cluster) title(about string, ran bool) string {
 	case len(c.Faults) > 0:
 		return "the monitoring of " + c.hostNames() + " is incomplete"
 	}
-	return c.overview().Sentence()
+	return cmp.Or(found.Sentence(), c.overview().Sentence())
 }
 
 // details says what else there is to know, and what to do.
-func (c Cluster) details(ran bool) string {
+func (c Cluster) details(title string) string {
 	var text strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
 	failures := slices.Concat(strings.Split(c.Error, "\n"), c.Faults, c.hostErrors())
@@ -120,32 +130,35 @@ func (c Cluster) details(ran bool) string {
 	if more := len(failures) - most; more > 0 {
 		line("and %s more", display.Count(more, "line"))
 	}
-	for _, next := range c.Next {
-		line("next: %s", withCommandLines(c.completed(next)))
+	if found, _ := c.current(); found.Sentence() != "" && found.Sentence() != title {
+		line("%s", found.Sentence())
 	}
-	if sentence := c.overview().Sentence(); sentence != "" {
-		line("%s", sentence)
+	for _, old := range c.oldData(display.English) {
+		line("not checked: %s", old)
 	}
 	list := c.attention()
 	for _, p := range list[:min(len(list), most)] {
-		p.What, p.Cure = c.completed(p.What), c.completed(p.Cure)
-		line("%s: %s\n    %s", display.Names(p.hosts, most), shortLine(p.What), p.fix())
+		line("%s: %s", display.Names(p.hosts, most), shortLine(c.completed(p.What)))
+		if p.Cure = c.completed(c.fixOf(p.Finding)); p.Cure != "" {
+			line("    %s", p.fix())
+		}
 	}
 	if more := len(list) - most; more > 0 {
 		line("and %s more", display.Count(more, "problem"))
 	}
-	if ran {
-		text.WriteString(c.warningsText(c.Warnings))
-	}
+	text.WriteString(c.warningsText(c.Warnings))
 	for _, reason := range c.Postponed[:min(len(c.Postponed), most)] {
 		line("not now: %s", shortLine(reason))
 	}
-	if open := c.Open(""); open != nil {
-		line("\nas seen from %s:\n%s", display.Line(c.Machine), c.completed(strings.Join(open, "\n")))
-	} else if ran && (c.Outcome == engine.OutcomePartial || c.Outcome == engine.OutcomeInterrupted) {
-		scope := c.readerScope()
-		line("\nto finish the run, on %s: %s", display.Line(c.Machine), scope.Complete(advice.Resume(c.Run.ID)).Command())
-		line("or undo it there: %s", scope.Complete(advice.Rollback(c.Run.ID)).Command())
+	open := c.Open("")
+	if len(open)+len(c.Next) > 0 {
+		line("\nas seen from %s:", display.Line(c.Machine))
+	}
+	for _, unfinished := range open {
+		line("%s", c.completed(unfinished))
+	}
+	for _, next := range c.Next {
+		line("next: %s", withCommandLines(c.completed(next)))
 	}
 	return strings.TrimSpace(text.String())
 }
@@ -198,6 +211,7 @@ func outcome(o engine.Outcome) string {
 		engine.OutcomeUnchanged: "failed, nothing was changed",
 		engine.OutcomeReverted:  "failed, all changes were rolled back",
 		engine.OutcomePartial:   "failed, needs manual attention",
+		CutOff:                  display.Message("killed"),
 	}[o]
 	if !known {
 		return string(o)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"certbook/actions/certs/overview"
+	"certbook/actions/internal/model/codes"
 	"certbook/engine"
 	"certbook/engine/metrics"
 	"certbook/engine/system"
@@ -46,12 +47,27 @@ func (c Cluster) families() []metrics.Family {
 	unfinished.Set(float64(len(c.Unfinished) + len(c.otherLocks())))
 	families := []metrics.Family{check, due, ended, success, renewed, unfinished}
 	if slices.ContainsFunc(c.Hosts, func(h overview.HostCheck) bool { return h.Expiry != nil || h.Error != "" }) { // the playbook has looked at certificates
-		families = append(overview.Metrics(c.overview()), families...)
+		families = append(c.familiesOfHosts(), families...)
 	}
 	for _, f := range families {
 		for i := range f.Samples {
 			f.Samples[i].Labels = append(f.Samples[i].Labels, metrics.Label{Name: "inventory", Value: c.Inventory}, metrics.Label{Name: "cluster_name", Value: c.Given})
 		}
+	}
+	return families
+}
+
+// familiesOfHosts returns the metrics of 'certbook check'. They have no dates of a host that was not read just now.
+func (c Cluster) familiesOfHosts() []metrics.Family {
+	found, skipped := c.current()
+	if len(c.Unfinished) > 0 && len(found.Hosts) > 0 { // A check reports that on the first host.
+		first := &found.Hosts[0]
+		first.Findings = append(slices.Clip(first.Findings), engine.Finding{Code: codes.RunUnfinished})
+	}
+	families := overview.Metrics(found)
+	checked := slices.IndexFunc(families, func(f metrics.Family) bool { return f.Name == "certbook_host_checked" })
+	for _, host := range skipped {
+		families[checked].Set(0, "host", host)
 	}
 	return families
 }

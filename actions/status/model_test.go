@@ -22,8 +22,10 @@ import (
 // TestHistories draws two years in the life of two or three clusters. After each event the status lists each of them
 // once, and is no greener than what the controller has seen. It is green after a full check that finds nothing, and
 // after its own advice. One history in a hundred goes through files, and the others keep their records in memory.
-func TestHistories(t *testing.T) {
-	for seed := range uint64(2000) {
+func TestHistories(t *testing.T) { drawHistories(t, 0, 200) }
+
+func drawHistories(t *testing.T, first, end uint64) {
+	for seed := first; seed < end; seed++ {
 		w := &world{T: t, Rand: rand.New(rand.NewPCG(seed, 0)), now: now, dir: "/inventories", story: []string{fmt.Sprint("seed ", seed)}}
 		if seed%100 == 0 {
 			w.dir = t.TempDir()

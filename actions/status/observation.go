@@ -20,8 +20,14 @@ import (
 type observation struct {
 	At        time.Time       `json:"at"`
 	OnlyFiles bool            `json:"only_files,omitempty"` // Nothing has looked at its processes.
+	IsOld     bool            `json:"old,omitempty"`        // A later run or check has not read the host.
 	Master    identity.Master `json:"master,omitzero"`
 	Threshold threshold.Site  `json:"threshold,omitzero"`
+}
+
+func (o observation) old() observation {
+	o.IsOld = true
+	return o
 }
 
 // visit is what one run or check has done. It is not stored.
@@ -29,6 +35,11 @@ type visit struct {
 	started   time.Time
 	origin    threshold.Origin
 	isRenewal bool
+	isByHand  bool // It is a run, and no timer has started it.
+	isSilent  bool // It is such a run, and has no channels.
+	hasCheck  bool // A check has followed the run, and the hosts are as that has found them.
+
+	unreachable []string
 
 	members []string // These hosts belong to the cluster, even if it has not seen them.
 	partial bool     // It does not know which hosts belong to the cluster.
@@ -48,12 +59,50 @@ func Of(rep *engine.Report, in *engine.Invocation, now time.Time) Cluster {
 }
 
 func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
-	c.Outcome, c.Hosts = rep.Outcome, overview.New(rep, c.Checked).Hosts
+	c.Outcome = rep.Outcome
 	c.Postponed = report.NotNow(rep, rep.Postponed())
-	c.visit = visit{started: rep.Run.Started, origin: originOfThreshold(in), isRenewal: in.Playbook == advice.Renew, partial: in.Limit != ""}
+	c.visit = visit{started: rep.Run.Started, origin: originOfThreshold(in), partial: in.Limit != ""}
+	c.visit.isRenewal = in.Playbook == advice.Renew
 	if rep.Err != nil {
 		c.Error, c.Waits = report.Failures(rep), rep.AttentionOnly
 	}
+	for _, host := range rep.Order {
+		c.visit.worked = append(c.visit.worked, c.hostName(host))
+		if rep.Hosts[host].Unreachable {
+			c.visit.unreachable = append(c.visit.unreachable, c.hostName(host))
+		}
+	}
+	c.setHosts(rep, in)
+	if !rep.Run.Plan {
+		c.addChanges(rep, in)
+	}
+}
+
+// AddCheck replaces all that a run has read on the hosts with the result of the check that has followed it.
+func (c *Cluster) AddCheck(check *engine.Report) {
+	run := *c
+	c.setHosts(check, &engine.Invocation{})
+	c.Unchecked = slices.DeleteFunc(slices.Clone(c.Unchecked), func(host string) bool { return c.host(host).Expiry != nil })
+	c.visit.hasCheck = true
+	if !c.visit.isRenewal {
+		c.visit.origin = threshold.Other
+	}
+	if c.Outcome != engine.OutcomeOK {
+		return
+	}
+	for _, h := range run.Hosts { // A site's own playbook may report things at which no check looks.
+		if i := slices.IndexFunc(c.Hosts, func(checked overview.HostCheck) bool { return checked.Host == h.Host }); i >= 0 {
+			c.Hosts[i].Findings = withOlder(c.Hosts[i].Findings, h.Findings)
+		} else if len(h.Findings) > 0 || h.Expiry != nil {
+			c.Hosts = append(c.Hosts, h)
+		}
+	}
+}
+
+// setHosts takes the hosts from a report.
+func (c *Cluster) setHosts(rep *engine.Report, in *engine.Invocation) {
+	c.Hosts, c.memory.Observations = overview.New(rep, c.Checked).Hosts, map[string]observation{}
+	c.visit.unread = nil
 	for i, h := range c.Hosts {
 		if due := rep.Hosts[h.Host].Due; len(h.Unchecked) > 0 && h.Expiry != nil && !due.IsZero() { // those may be due first
 			h.Expiry.NextDue = min(h.Expiry.NextDue, due.UTC().Format(time.RFC3339))
@@ -62,13 +111,34 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 			c.Hosts[i].Error = ""
 		}
 		c.Hosts[i].Host = c.hostName(h.Host)
-		c.visit.worked = append(c.visit.worked, c.hostName(h.Host))
 		c.memory.Observations[c.hostName(h.Host)] = observe(rep, h.Host, in, c.Checked)
 	}
 	c.addLeftOut(rep.LeftOut)
-	if !rep.Run.Plan {
-		c.addChanges(rep, in)
+}
+
+// wasJustRead reports whether the certificates of a host are as the last run or check has read them, and not older.
+func (c Cluster) wasJustRead(h overview.HostCheck) bool {
+	seen := c.observationOf(h)
+	return h.Expiry != nil && !seen.IsOld && !seen.At.Before(c.Checked)
+}
+
+// current returns only what the last run or check has read, and the names of the other hosts. Those count as unknown
+// if it has failed, or if they needed attention when they were last read.
+func (c Cluster) current() (found overview.Overview, skipped []string) {
+	found.Time = c.Checked
+	for _, h := range c.Hosts {
+		neededAttention := overview.Overview{Hosts: []overview.HostCheck{h}}.Verdict() != "fine"
+		hasFailed := c.Outcome != engine.OutcomeOK && !c.onlyWaits() && !c.visit.hasCheck
+		switch {
+		case c.wasJustRead(h):
+			found.Hosts = append(found.Hosts, h)
+		case neededAttention || hasFailed:
+			found.Hosts = append(found.Hosts, overview.HostCheck{Host: h.Host, Error: h.Error, Unreachable: h.Unreachable})
+		case !isWorker(h):
+			skipped = append(skipped, h.Host)
+		}
 	}
+	return found, skipped
 }
 
 // observe returns the observation of a host by a run that has ended at some time.
@@ -82,7 +152,7 @@ func observe(rep *engine.Report, host string, in *engine.Invocation, ended time.
 			seen.OnlyFiles = in.Playbook == advice.CheckOnly && slices.Contains(in.Set, "verify_served=false")
 		}
 	}
-	hasFailed := !rep.Run.Plan && rep.Outcome != engine.OutcomeOK
+	hasFailed := !rep.Run.Plan && rep.Outcome != engine.OutcomeOK && !rep.AttentionOnly
 	if n := len(steps); hasFailed && n > 0 && steps[n-1].Started.Before(rep.Run.Started) { // Only an earlier attempt was there.
 		seen.At = steps[n-1].Started
 	}
@@ -105,6 +175,8 @@ func originOfThreshold(in *engine.Invocation) threshold.Origin {
 func (c *Cluster) addChanges(rep *engine.Report, in *engine.Invocation) {
 	c.Run = &Run{ID: rep.Run.ID, Playbook: strings.TrimSuffix(filepath.Base(in.Playbook), ".yaml"), Ended: c.Checked, Outcome: rep.Outcome, Postponed: len(c.Postponed) > 0}
 	c.Warnings = report.WarningLines(rep)
+	sawTimer := func(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.Trust.Unattended }
+	c.visit.isByHand = !slices.ContainsFunc(c.Hosts, sawTimer)
 	for _, old := range report.ReplacedIn(rep) {
 		old.Host = c.hostName(old.Host)
 		c.Replaced = append(c.Replaced, old)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"certbook/actions/certs/overview"
 	"certbook/actions/status/internal/identity"
@@ -38,11 +39,12 @@ func (all records) withCheck(check Cluster, runs history.Runs, create bool) reco
 		check.Hosts[i] = withoutController(h)
 	}
 	known, others := all.take(check)
+	check.Locks = union(known.Locks, check.Locks...) // It has not read the locks.
 	isStored := len(others) < len(all)
 	last := append(records{known}, others...).lastRuns(runs)[0]
-	isUnknown := !isStored && (last == nil || check.isNoMaster())
+	isUnknown := !isStored && (last == nil && !create || check.isNoMaster())
 	runKnowsBetter := last != nil && last.Running || !known.ByCheck && isBetween(known.Checked, check.visit.started, check.Checked)
-	if isUnknown && !create || runKnowsBetter || len(check.Hosts) == 0 {
+	if isUnknown || runKnowsBetter || len(check.Hosts) == 0 {
 		return nil
 	}
 	if last != nil && known.hasMissed(last) && known.catchUp(last) {
@@ -77,6 +79,7 @@ func (all records) take(c Cluster) (known Cluster, others records) {
 
 func (c Cluster) evidence() identity.Evidence {
 	e := identity.Evidence{Source: c.source(), Former: c.memory.Sources, IsGone: c.memory.isGone}
+	e.IsNameGenerated = c.hasGeneratedName()
 	for _, h := range c.Hosts {
 		e.Hosts = append(e.Hosts, h.Host)
 		if m := c.observationOf(h).Master; m.IsKnown() {
@@ -85,6 +88,14 @@ func (c Cluster) evidence() identity.Evidence {
 	}
 	slices.Sort(e.Hosts)
 	return e
+}
+
+// hasGeneratedName reports whether Certbook has made the name from the list of masters, with which it changes. It only
+// does that if the inventory alone does not identify the cluster.
+func (c Cluster) hasGeneratedName() bool {
+	isNamelessInput := c.Inventory == "-" && strings.HasPrefix(c.Given, "stdin-")
+	needsName := c.memory.Choice.Masters != "" || len(c.memory.Choice.MoreInventories) > 0 || isNamelessInput
+	return needsName && !c.memory.NameFromFlag && identity.EndsInHash(c.Given)
 }
 
 func (c Cluster) source() identity.Source {

@@ -41,6 +41,17 @@ func (c Cluster) command(a advice.Advice) advice.Advice {
 	return scope.Complete(a)
 }
 
+// withSiteFiles gives a renewal the overlays and variables of the last one, if a check without them has advised it.
+func (c Cluster) withSiteFiles(a advice.Advice) advice.Advice {
+	hasFiles := func(flags advice.Words) bool {
+		return slices.Contains(flags.List(), "-f") || slices.Contains(flags.List(), "--vars")
+	}
+	if a.Runs(advice.Renew) && a.Flags != "" && !hasFiles(a.Flags) && hasFiles(c.memory.Settings) {
+		a.Flags = advice.Join(slices.Concat(a.Flags.List(), c.memory.Settings.List())...)
+	}
+	return a
+}
+
 // readerScope returns the scope that completes the commands in the status of the cluster and in its messages.
 func (c Cluster) readerScope() *advice.Scope {
 	scope := c.scope()
@@ -56,6 +67,7 @@ func (c *Cluster) Diagnose(circumstances diagnosis.Circumstances) {
 	c.Hosts, c.route = found.Hosts, found.Route()
 	if scope := circumstances.Scope; !circumstances.ScopeIsPartial {
 		renewal := advice.Run(advice.Renew)
+		c.memory.NameFromFlag = scope.Cluster != ""
 		c.memory.Access, c.memory.Settings = scope.Access, threshold.Without(renewal.WithSettings(scope.SettingsFor(renewal))).Flags
 	}
 }

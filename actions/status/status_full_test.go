@@ -88,3 +88,5 @@ func TestAlerts(t *testing.T) {
 		}
 	}
 }
+
+func TestManyHistories(t *testing.T) { drawHistories(t, 200, 2000) }

@@ -65,6 +65,13 @@ func save(t *testing.T, s Store, rep *engine.Report, in *engine.Invocation, at t
 	if c.Machine = "ctl"; in.Inventory == "" {
 		c.Hosts[0].Host = c.Machine
 	}
+	if rep.Outcome == engine.OutcomePartial {
+		rep.Run.Started = at
+		for _, steps := range rep.Steps {
+			steps[0].Started = at
+		}
+		c.Recommend(rep, engine.Origin{Invocation: in}, nil, ScopeOf(in))
+	}
 	news, err := s.Save(&c)
 	require.NoError(t, err)
 	return c, news, c.Message(rep.Run.ID, news)
@@ -163,8 +170,8 @@ m1: renew: disk full
 m2: stopped
 2 masters: 2 certificates expire in 19 days (17 Dec, 09:00 UTC)
 
-to finish the run, on ctl: certbook resume 20261127T090000Z-00000a
-or undo it there: certbook rollback 20261127T090000Z-00000a`, m.Text)
+as seen from ctl:
+next: fix the problem, then finish the run: certbook resume 20261127T090000Z-00000a`, m.Text)
 
 	rep.Outcome, rep.AttentionOnly, rep.Err = engine.OutcomeUnchanged, true, errors.New("m1: sign the requests")
 	_, _, m = save(t, Store(t.TempDir()), rep, inventory, now)
@@ -200,12 +207,12 @@ func TestMessagesHaveWholeCommandsOrNone(t *testing.T) {
 		for length, want := range map[int]int{700: 700, 7000: 0} {
 			text := strings.Replace(format, "%s", strings.Repeat("#", length), 1)
 			for _, c := range []Cluster{{Warnings: []string{text}}, {Error: text}, {Postponed: []string{text}}} {
-				require.Contains(t, c.details(true), "it is old")
-				require.Equal(t, want, strings.Count(c.details(true), "#"))
+				require.Contains(t, c.details(""), "it is old")
+				require.Equal(t, want, strings.Count(c.details(""), "#"))
 			}
 		}
 	}
-	require.Contains(t, Cluster{Error: "it is full: 'compact ; defrag'"}.details(true), "it is full:\n    compact\n    defrag")
+	require.Contains(t, Cluster{Error: "it is full: 'compact ; defrag'"}.details(""), "it is full:\n    compact\n    defrag")
 }
 
 // TestKeepsWhatWasNotChecked completes what is known with earlier checks of other hosts.
@@ -257,7 +264,7 @@ func TestChangedWithoutCheck(t *testing.T) {
 	require.Equal(t, certs.Needed, list[0].Urgency(now))
 	var out bytes.Buffer
 	Text(&out, list, now, true, 0)
-	require.Contains(t, out.String(), "\n  certificates  unknown on m1 since a run changed them\n")
+	require.Contains(t, out.String(), "\n  certificates  m1: changed, not yet verified\n")
 	require.Contains(t, out.String(), "\n  next          check the certificates: certbook run check -i /etc/certbook/prod.yaml --run-dir /srv/runs\n")
 
 	c, _, _ = save(t, s, found(true, 300), inventory, now.Add(3*time.Hour))

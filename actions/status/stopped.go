@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions"
 	"certbook/actions/internal/model/diagnosis"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/engine/report"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -35,7 +37,7 @@ func lastStopped(runs history.Runs, open []history.Operation, isOfCluster func(*
 		}
 	}
 	for _, r := range slices.Backward(runs) {
-		if concerns(r) {
+		if concerns(r) && (r.Origin.Invocation.Playbook != advice.CheckOnly || r.Origin.BreakLock) {
 			wasStopped := r.Finished.IsZero() || r.Outcome == engine.OutcomeInterrupted
 			return Stopped{Operation: runs.Operation(r)}, wasStopped && r.Resumable()
 		}
@@ -43,23 +45,38 @@ func lastStopped(runs history.Runs, open []history.Operation, isOfCluster func(*
 	return Stopped{}, false
 }
 
-// Finish returns the command that takes the operation to its end, or the zero value if there is none.
+// rollbackPlaybook is the playbook of 'certbook rollback', except for a rotation.
+const rollbackPlaybook = "rollback"
+
+// Finish returns the command that takes the operation to its end, or the zero value if there is none. It keeps the
+// direction in which the user was going: once somebody has begun to undo the operation, it is the rollback.
 func (s Stopped) Finish(scope advice.Scope) advice.Advice {
 	r := s.Last()
-	if r.Origin.Repair.HasCommand() { // The run was only one of its steps.
-		return r.Origin.Repair
+	if n := len(s.Rollbacks); n > 0 && s.Rollbacks[n-1].Started.After(r.Started) && CanBeUndone(r) {
+		r = s.Rollbacks[n-1]
 	}
-	if r.Resumable() && s.editedDocument() == "" {
+	switch {
+	case r.Origin.Repair.HasCommand(): // The run was only one of its steps.
+		return r.Origin.Repair
+	case r.Origin.Undoes != "":
+		return rollbackAgain(r, scope)
+	case r.Resumable() && s.editedDocument() == "":
 		return scope.Complete(advice.Resume(r.ID))
 	}
-	if r.Origin.Undoes == "" {
-		return advice.Advice{}
+	return advice.Advice{}
+}
+
+// rollbackAgain returns the command that repeats a rollback, with its overlays, variables and limit.
+func rollbackAgain(r *history.Run, scope advice.Scope) advice.Advice {
+	command, in := scope.Complete(advice.Rollback(r.Origin.Undoes)), r.Origin.Invocation
+	if in == nil || in.Playbook != rollbackPlaybook { // The rollback of a rotation finds its flags itself.
+		return command
 	}
-	again := scope.Complete(advice.Rollback(r.Origin.Undoes))
-	if in := r.Origin.Invocation; in != nil && in.Playbook == "rollback" { // The rollback of a rotation finds its flags itself.
-		again = again.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set})
+	whole, err := history.DirOf(r.Log).Rollback(r.Origin.Undoes)
+	if err == nil && r.Outcome != engine.OutcomeOK && len(strings.Split(in.Limit, ",")) < len(whole.Hosts) {
+		command.Limit = in.Limit
 	}
-	return again
+	return command.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set})
 }
 
 // Undo returns the command that undoes the operation, or the zero value if that would be refused.
@@ -70,24 +87,21 @@ func (s Stopped) Undo(scope advice.Scope) advice.Advice {
 	return advice.Advice{}
 }
 
-// Ways returns a sentence for each way to end the operation: to finish it, and to undo it.
+// Ways returns a sentence for the command that finishes the operation, and one for the alternative, if there is any.
 func (s Stopped) Ways(scope advice.Scope) (lines []string) {
-	switch finish, byHand := s.Finish(scope), s.failedAgain(scope); {
-	case !byHand.IsZero():
-		lines = append(lines, byHand.String())
-	case finish.Verb == advice.VerbResume:
-		lines = append(lines, display.Message("finish the run: %s", finish.Command()))
-	case finish.Verb == advice.VerbRepair:
-		lines = append(lines, display.Message("finish the repair: %s", finish.Command()))
-	case finish.Verb == advice.VerbRollback:
-		lines = append(lines, display.Message("finish the rollback: %s", finish.Command()))
-	case s.Last().Resumable():
-		lines = append(lines, display.Message("it cannot be resumed, because %s was edited; restore that file, or start a new run", s.editedDocument()))
+	s.Halfway = true
+	return sentences(Cluster{}.choose(s.loggedGoal(scope), nil, scope))
+}
+
+// loggedGoal returns the goal of an operation whose error only exists as a text.
+func (s Stopped) loggedGoal(scope advice.Scope) goal {
+	logged := ScopeOf(s.Last().Origin.Invocation)
+	scope.Hosts, scope.Settings = logged.Hosts, logged.Settings
+	g := s.goal(scope)
+	if byHand := s.undoByHand(); g.goesBack && !byHand.IsZero() {
+		g.finish = byHand
 	}
-	if undo := s.Undo(scope); undo.HasCommand() {
-		lines = append(lines, undo.String())
-	}
-	return lines
+	return g
 }
 
 // CanBeUndone reports whether a rollback of a run and its earlier attempts has a chance. It has none once a
@@ -168,6 +182,9 @@ func (s Stopped) forDiagnosis(scope advice.Scope) *diagnosis.Stopped {
 		FailedAgain:   s.hasFailed() && isSecondTry,
 		StoppedByGate: s.hasFailed() && s.wasStoppedByGate(),
 	}
+	if stopped.Finish.Verb == advice.VerbRollback {
+		stopped.Undo = advice.Advice{}
+	}
 	if s.Halfway {
 		stopped.What = s.unfinished().String()
 	}
@@ -181,15 +198,11 @@ func (s Stopped) hasFailed() bool {
 }
 
 func (s Stopped) wasStoppedByGate() bool {
-	_, step := s.failedStep()
+	_, step := failedStepIn(s.lastReport())
 	return step != nil && actions.RoleOf(step.Action) == engine.RoleGuardsHealth
 }
 
-func (s Stopped) lastReport() *engine.Report {
-	var replay engine.Replay
-	_ = history.DirOf(s.Last().Log).Events(s.Last().ID, replay.Add) // If the log cannot be read, resume says so.
-	return replay.Report()
-}
+func (s Stopped) lastReport() *engine.Report { return reportOf(s.Last()) }
 
 // remainsStep is the last step of a rollback. It fails if something was not undone.
 const remainsStep = "remains"
@@ -212,9 +225,8 @@ func (s Stopped) undoByHand() (byHand advice.Advice) {
 	return byHand
 }
 
-// failedStep returns a step at which the last attempt has failed, and its host. The step is nil if there is none.
-func (s Stopped) failedStep() (host string, step *engine.StepReport) {
-	rep := s.lastReport()
+// failedStepIn returns a step at which a run has failed, and its host. The step is nil if there is none.
+func failedStepIn(rep *engine.Report) (host string, step *engine.StepReport) {
 	for _, host := range rep.Order {
 		for _, step := range slices.Backward(rep.Steps[host]) {
 			isFailure := step.Status == engine.StatusFailed && !step.Tolerated
@@ -232,11 +244,11 @@ func (s Stopped) failedAgain(scope advice.Scope) advice.Advice {
 	if s.Last().Origin.Undoes != "" && s.hasFailed() {
 		return s.undoByHand()
 	}
-	isResumed := s.Last().Origin.Resumes != "" && s.Last().Resumable() && s.editedDocument() == ""
+	isResumed := s.Last().Origin.Resumes != "" && s.Finish(scope).Verb == advice.VerbResume
 	if !isResumed || !s.hasFailed() {
 		return advice.Advice{}
 	}
-	host, step := s.failedStep()
+	host, step := failedStepIn(s.lastReport())
 	if step == nil || s.wasRepairedSince() {
 		return advice.Advice{}
 	}
@@ -256,6 +268,10 @@ func (s Stopped) wasRepairedSince() bool {
 }
 
 func (s Stopped) unfinished() Unfinished {
-	r := s.Last()
-	return Unfinished{Run: r.ID, Playbook: r.Origin.Playbook, Ended: r.Ended()}
+	r, rep := s.Last(), s.lastReport()
+	u := Unfinished{Run: r.ID, Playbook: r.Origin.Playbook, Ended: r.Ended(), ending: ending(r, rep)}
+	if s.hasFailed() {
+		u.failure = report.Failures(rep)
+	}
+	return u
 }

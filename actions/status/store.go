@@ -45,6 +45,8 @@ type memory struct {
 	WaitingRun   string                 `json:"waiting_run,omitempty"`  // This run has only waited for somebody.
 	RenewBefore  time.Duration          `json:"renew_before,omitempty"` // Release 0.8.0 has stored one threshold for all hosts.
 
+	Recommended recommendation `json:"recommended,omitzero"`
+
 	// MarkedElsewhere has the masters that were healthy until a command without the cluster's inventory found a problem.
 	// The next command with that inventory empties it.
 	MarkedElsewhere []string `json:"marked_elsewhere,omitempty"`
@@ -57,6 +59,8 @@ type commandLine struct {
 	Choice   engine.HostChoice `json:"choice,omitzero"`
 	Access   []string          `json:"access,omitempty"`   // These flags are needed to reach the hosts.
 	Settings advice.Words      `json:"settings,omitempty"` // These give a renewal its overlays and variables.
+
+	NameFromFlag bool `json:"name_from_flag,omitempty"` // The user has chosen the name with --cluster.
 
 	isGone  bool // The file of the inventory no longer exists.
 	isTaken bool // It has since led to another cluster.
@@ -73,6 +77,7 @@ func (s Store) Save(c *Cluster) (news []string, err error) { return s.SaveFor(c,
 func (s Store) SaveFor(c *Cluster, channels string) (news []string, err error) {
 	seen := *c
 	seen.memory.isGone = isGone(seen.Inventory)
+	seen.visit.isSilent = channels == "" && seen.visit.isByHand
 	err = s.update(func(all records) records {
 		known, _ := all.take(seen)
 		// The message and the metrics of a run have its own inventory, name and threshold.

@@ -3,6 +3,8 @@ package status
 import (
 	"fmt"
 	"io"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -94,7 +96,34 @@ func (c Cluster) checkResult(l display.Language) string {
 	if c.Outcome == engine.OutcomeOK && !c.hostsAreFine() {
 		return l.Say("something needs attention")
 	}
+	if c.Outcome == engine.OutcomeUnchanged {
+		return l.Text(display.Message("failed"))
+	}
 	return l.Text(outcome(c.Outcome))
+}
+
+// oldData names the hosts that the last run or check has not read, with the time at which they were last read.
+func (c Cluster) oldData(l display.Language) (lines []string) {
+	hostsByTime := map[time.Time][]string{}
+	for _, h := range c.Hosts {
+		if h.Expiry != nil && !c.wasJustRead(h) {
+			at := c.observationOf(h).At.UTC().Truncate(time.Minute)
+			hostsByTime[at] = append(hostsByTime[at], h.Host)
+		}
+	}
+	for _, at := range slices.SortedFunc(maps.Keys(hostsByTime), time.Time.Compare) {
+		date := at.Format(l.Say("2 Jan 2006")) + at.Format(", 15:04 UTC")
+		lines = append(lines, l.Say("%s; the data is from %s", l.Names(hostsByTime[at], most), date))
+	}
+	return lines[:min(len(lines), most)]
+}
+
+// errors returns the lines of the last error. After a check, that is the error of the newest unfinished run.
+func (c Cluster) errors() iter.Seq[string] {
+	if n := len(c.Unfinished); n > 0 && c.Error == "" {
+		return strings.Lines(c.Unfinished[n-1].failure)
+	}
+	return strings.Lines(c.Error)
 }
 
 func (c Cluster) hostsAreFine() bool {
@@ -120,7 +149,7 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 	}
 	switch all := l.Count(len(list), "cluster"); {
 	case len(list) == 0:
-		fmt.Fprintln(w, l.Say("No cluster is known here yet. To check one and record it: %s", advice.Run("check").ForUser().Command()))
+		fmt.Fprintln(w, l.Say("No cluster is known here yet. To check one and record it: %s", advice.Check().ForUser().Command()))
 		fmt.Fprintln(w, l.Say("That checks this machine. To name the masters, add -i m1,m2,m3 or -i FILE."))
 	case waiting == 0:
 		fmt.Fprintln(w, l.Say("%s: nothing needs attention", all))
@@ -133,7 +162,9 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 		c.text(report.Style{Language: l, Scope: c.readerScope()}, w, now, width)
 	}
 	if len(list) > 0 && !timer {
-		fmt.Fprintf(w, "\n%s\n", display.Wrap(list[0].readerScope().Text(l, display.Message(NoTimer)), width, 0))
+		scope := list[0].readerScope()
+		scope.Access = slices.Concat(list[0].memory.Settings.List(), scope.Access)
+		fmt.Fprintf(w, "\n%s\n", display.Wrap(scope.Text(l, display.Message(NoTimer)), width, 0))
 	}
 }
 
@@ -151,24 +182,10 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	if names := c.filesOnly(); len(names) > 0 {
 		line(l.Say("not checked"), l.Say("the processes on %s; only the files were read there", l.Names(names, most)))
 	}
-	// That the playbook check has come to its end says nothing about what it has found.
-	isOnlyCheck := c.Run == nil || c.Run.Playbook == advice.CheckOnly && c.Run.Outcome == engine.OutcomeOK
-	if r := c.Run; !isOnlyCheck {
-		text := fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(outcome(r.Outcome)))
-		if r.Postponed && r.Outcome == engine.OutcomeOK {
-			text = l.Say("%s, %s: postponed", r.Playbook, l.Until(r.Ended, now))
-		}
-		if r.Outcome == engine.OutcomeUnchanged && c.runHasWaited() {
-			text = fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(report.Waiting()))
-		}
-		if r.Renewed > 0 {
-			text = l.Say("%s, renewed %s", text, l.Count(r.Renewed, "certificate"))
-		}
-		line(l.Say("last run"), text)
+	for _, old := range c.oldData(l.Language) {
+		line(l.Say("not checked"), old)
 	}
-	if isOnlyCheck || c.ByCheck || c.Checked.After(c.Run.Ended) {
-		line(l.Say("last check"), l.Until(c.Checked, now)+": "+c.checkResult(l.Language))
-	}
+	c.describeRuns(l, now, line)
 	for _, reason := range c.Postponed {
 		line(l.Say("not now"), reason)
 	}
@@ -183,7 +200,7 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		line(wrong, lock.Host+": "+l.Text(lock.What))
 	}
 	if len(c.Unchecked) > 0 {
-		line(l.Say("certificates"), l.Say("unknown on %s since a run changed them", l.Names(c.Unchecked, most)))
+		line(l.Say("certificates"), l.Say("%s: changed, not yet verified", l.Names(c.Unchecked, most)))
 	}
 	if c.FromLogs {
 		line(l.Say("certificates"), l.Text(display.Message("only those that runs have replaced are known; 'certbook check' shows all")))
@@ -202,7 +219,7 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	for _, copies := range report.Copies(c.replacedAt(now), now, l) {
 		line(copies.Label, copies.Text)
 	}
-	for problem := range strings.Lines(c.Error) {
+	for problem := range c.errors() {
 		label := l.Say("error")
 		if c.onlyWaits() {
 			label = l.Say("waiting")
@@ -211,7 +228,9 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	}
 	finding := func(label string, p problem) {
 		line(label, l.Names(p.hosts, most)+": "+l.Text(p.What))
-		fmt.Fprintf(w, "%16s%s\n", "", display.Fix(display.Line(l.Text(p.Cure)), width, 16))
+		if fix := c.fixOf(p.Finding); fix != "" {
+			fmt.Fprintf(w, "%16s%s\n", "", display.Fix(display.Line(l.Text(fix)), width, 16))
+		}
 	}
 	for _, p := range c.attention() {
 		finding(wrong, p)
@@ -224,6 +243,34 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	}
 	for _, next := range c.Next {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Line(l.Text(next)))
+	}
+	if drop := c.commandToDrop(now); drop != "" {
+		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("if retired"), 13), display.Line(l.Say("drop it from the status: %s", drop)))
+	}
+}
+
+// describeRuns writes the lines about the last run, the last renewal and the last check.
+func (c Cluster) describeRuns(l report.Style, now time.Time, line func(name, text string)) {
+	// That the playbook check has come to its end says nothing about what it has found.
+	isOnlyCheck := c.Run == nil || c.Run.Playbook == advice.CheckOnly && c.Run.Outcome == engine.OutcomeOK
+	if r := c.Run; !isOnlyCheck {
+		text := fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(outcome(r.Outcome)))
+		if r.Postponed && r.Outcome == engine.OutcomeOK {
+			text = l.Say("%s, %s: postponed", r.Playbook, l.Until(r.Ended, now))
+		}
+		if r.Outcome == engine.OutcomeUnchanged && c.runHasWaited() {
+			text = fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(report.Waiting()))
+		}
+		if r.Renewed > 0 {
+			text = l.Say("%s, renewed %s", text, l.Count(r.Renewed, "certificate"))
+		}
+		line(l.Say("last run"), text)
+	}
+	if r := c.lastRenewal; r != nil {
+		line(l.Say("last renewal"), l.Say("%s, renewed %s", l.Until(r.Ended, now), l.Count(r.Renewed, "certificate")))
+	}
+	if isOnlyCheck || c.ByCheck || c.Checked.After(c.Run.Ended) {
+		line(l.Say("last check"), l.Until(c.Checked, now)+": "+c.checkResult(l.Language))
 	}
 }
 

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 
 	"certbook/actions"
@@ -16,10 +17,13 @@ type Unfinished struct {
 	Playbook string   `json:"playbook" doc:"name of its playbook"`
 	Ended    string   `json:"ended" doc:"how that run ended, as in 'certbook runs'"`
 	Next     []string `json:"next" examples:"[['or undo it: certbook rollback RUN']]" doc:"what to do about it"`
+
+	ending  string // It is Ended in plain words.
+	failure string // It is the error of that run, or "".
 }
 
 func (u Unfinished) String() string {
-	return display.Message("run %s of %s is unfinished: %s", u.Run, u.Playbook, u.Ended)
+	return display.Message("run %s of %s is unfinished: %s", u.Run, u.Playbook, cmp.Or(u.ending, u.Ended))
 }
 
 // Lock is a lock that a run has abandoned on a host which it had changed.
@@ -48,11 +52,15 @@ func (c *Cluster) SetUnfinished(open []history.Operation, flags string) {
 		stopped := Stopped{op, true}
 		u := stopped.unfinished()
 		u.Next = stopped.Ways(scope)
-		byHand := c.command(advice.Run(advice.CheckOnly))
-		byHand.BreakLock = true
-		u.Next = append(u.Next, display.Message("or, if you have done the rest by hand: %s", byHand.Command()))
 		c.Unfinished = append(c.Unfinished, u)
 	}
+}
+
+// finishedByHand returns the command that closes all unfinished operations on the cluster.
+func (c Cluster) finishedByHand() advice.Advice {
+	check := c.command(advice.Run(advice.CheckOnly))
+	check.BreakLock = true
+	return check.After(display.Message("or, if you have done the rest by hand"))
 }
 
 // scopeWith returns a scope that adds some flags, such as " --run-dir runs", to every command.
@@ -67,21 +75,24 @@ func (c Cluster) otherLocks() []Lock {
 	return slices.DeleteFunc(slices.Clone(c.Locks), func(l Lock) bool { return c.isUnfinished(l.Run) })
 }
 
-// Open says which runs, except the given one, are unfinished or have abandoned a lock, and what to
-// do, in lines. Of very many it has the last ones.
+// Open says which runs, except the given one, are unfinished or have abandoned a lock, in lines. Of very many it has the
+// last ones. Unless the cluster has a next step, it ends with that for the newest run, which must be finished first.
 func (c Cluster) Open(except string) (lines []string) {
+	var next []string
 	for _, u := range c.Unfinished[max(0, len(c.Unfinished)-most):] {
-		if u.Run == except {
-			continue
-		}
-		lines = append(lines, display.Short(display.Line(u.String()), maxLine))
-		for _, next := range u.Next {
-			lines = append(lines, "next: "+display.Line(next))
+		if u.Run != except {
+			lines, next = append(lines, display.Short(display.Line(u.String()), maxLine)), u.Next
 		}
 	}
 	locks := c.otherLocks()
 	for _, l := range locks[max(0, len(locks)-most):] {
 		lines = append(lines, display.Short(display.Line(l.Host+": "+l.What), 2*maxLine))
+	}
+	if len(c.Next) > 0 {
+		return lines
+	}
+	for _, step := range next {
+		lines = append(lines, "next: "+display.Line(step))
 	}
 	return lines
 }
@@ -96,6 +107,7 @@ func (c *Cluster) catchUp(r *history.Run) bool {
 	now := newCluster(r.Origin.Invocation, lastSign(r))
 	now.Machine, now.Checked, now.Locks, now.memory.Access = r.Origin.Machine, lastSign(r), c.Locks, c.memory.Access
 	now.add(replay.Report(), r.Origin.Invocation)
+	now.visit.isSilent = true // A run that was killed has sent nothing.
 	known := c.Hosts != nil
 	wasNeverMaster := !known && r.Outcome == engine.OutcomeOK && now.isNoMaster()
 	for i, h := range now.Hosts {

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 
 	"certbook/engine"
@@ -41,12 +42,9 @@ func (op Operation) untilLastEffect() Operation {
 // found nothing to do has not: its conditions may have missed the rest.
 func (all Runs) replaced(op Operation, later Runs) bool {
 	first, left := op.First(), op.changedHosts()
-	var undone Operation // what a rollback was for
-	if i := slices.IndexFunc(all, func(r *Run) bool { return r.ID == first.Origin.Undoes }); i >= 0 {
-		undone = all.Operation(all[i])
-	}
 	for _, r := range later {
-		retries := undone.Owns(r.ID)
+		continuesAnother := r.Origin.Undoes != "" || r.Origin.Resumes != ""
+		retries := first.Origin.Undoes != "" && continuesAnother && all.original(r) == all.original(first)
 		if !r.succeeded() || !retries && !sameCluster(first, r) && r.Origin.Displaces[op.Last().ID] == nil {
 			continue
 		}
@@ -67,6 +65,19 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 		}
 	}
 	return false
+}
+
+// original returns the ID of the run with which a chain of resumes and rollbacks has begun.
+func (all Runs) original(r *Run) string {
+	for range all { // Forged logs could refer to each other in a circle.
+		earlier := cmp.Or(r.Origin.Undoes, r.Origin.Resumes)
+		i := slices.IndexFunc(all, func(other *Run) bool { return other.ID == earlier })
+		if i < 0 {
+			return cmp.Or(earlier, r.ID)
+		}
+		r = all[i]
+	}
+	return r.ID
 }
 
 // covers reports whether a successful run of one playbook leaves nothing of an earlier one to do. The shipped

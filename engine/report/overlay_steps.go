@@ -13,7 +13,11 @@ import (
 func overlayLines(rep *engine.Report, s Style) (list []Line) {
 	var done, left stepsWithHosts
 	for _, host := range rep.Order {
-		isOpen := mayHaveLeftChanges(rep.Outcome, rep.Steps[host])
+		outcome := rep.Outcome
+		if rep.Hosts[host].Outcome == engine.OutcomeReverted { // Then all hooks were undone there, or were harmless.
+			outcome = engine.OutcomeReverted
+		}
+		isOpen := mayHaveLeftChanges(outcome, rep.Steps[host])
 		for _, step := range rep.Steps[host] {
 			if !step.FromOverlay || step.Effect == engine.Reads { // A harmless command, such as a drain, counts too.
 				continue

@@ -125,7 +125,7 @@ func TestResult(t *testing.T) {
 	report.Result(&out, sample(), report.Style{})
 	require.Equal(t, `run R: failed, needs manual attention
 m1: failed, needs manual attention
-m2: not reached
+m2: not started
   ran  touch f on m1
 `, out.String())
 	out.Reset()
@@ -133,7 +133,7 @@ m2: not reached
 	require.Contains(t, out.String(), `m1: failed, needs manual attention
   one                    touch f: run
   two                    failed: broken
-m2: not reached
+m2: not started
 run R: failed`)
 
 	rep := sample()
@@ -143,7 +143,7 @@ run R: failed`)
 	out.Reset()
 	report.Result(&out, rep, report.Style{Color: true})
 	require.Contains(t, out.String(), "m1: \x1b[38;5;64mok\x1b[0m\n")
-	require.Contains(t, out.String(), "m2: not changed\n")
+	require.Contains(t, out.String(), "not started")
 	rep.Steps["m2"] = rep.Steps["m1"]
 	out.Reset()
 	report.Result(&out, rep, report.Style{Color: true})
@@ -255,7 +255,8 @@ func TestProgressLines(t *testing.T) {
 // TestInterruptedHosts says which hosts an interrupted run may have changed.
 func TestInterruptedHosts(t *testing.T) {
 	for status, want := range map[engine.Status]string{
-		engine.StatusChanged: "interrupted", engine.StatusFailed: "interrupted", engine.StatusReverted: "interrupted", engine.StatusSkipped: "not changed",
+		engine.StatusChanged: "partly changed", engine.StatusFailed: "partly changed",
+		engine.StatusReverted: "partly changed", engine.StatusSkipped: "not started",
 	} {
 		rep := sample()
 		rep.Outcome, rep.Hosts["m1"].Outcome = engine.OutcomeInterrupted, engine.OutcomeInterrupted

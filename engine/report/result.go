@@ -41,7 +41,8 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 	}
 	fmt.Fprintln(w, s.Say("run %s: %s", display.Line(rep.Run.ID), text))
 	if rep.Outcome != engine.OutcomeOK && !onlyWaits {
-		hostOutcomes(w, rep, s)
+		writeHostStates(w, rep, s)
+		list = slices.DeleteFunc(list, func(t *tally) bool { return t.label == s.Say("verified") && !s.Verbose })
 	}
 	s.table(w, lines(rep, list, mostLines, s))
 	writeWarnings(w, Warnings(rep), s)
@@ -104,32 +105,6 @@ func tolerated(rep *engine.Report) []string {
 		}
 	}
 	return steps
-}
-
-// hostOutcomes writes how the run ended on each host. Hosts with the same outcome share a line.
-func hostOutcomes(w io.Writer, rep *engine.Report, s Style) {
-	hosts := map[string][]string{}
-	var order []string
-	for _, host := range rep.Order {
-		text := s.outcome(rep.Hosts[host].Outcome)
-		if rep.Hosts[host].Outcome == engine.OutcomeInterrupted && !touched(rep.Steps[host]) {
-			text = s.Say("not changed")
-		}
-		if hosts[text] == nil {
-			order = append(order, text)
-		}
-		hosts[text] = append(hosts[text], host)
-	}
-	for _, text := range order {
-		fmt.Fprintf(w, "%s: %s\n", s.Names(hosts[text], mostNames), text)
-	}
-}
-
-// touched reports whether a step may have changed the host, even if that failed or was undone.
-func touched(steps []*engine.StepReport) bool {
-	return slices.ContainsFunc(steps, func(s *engine.StepReport) bool {
-		return changesHost(s) && (s.Status == engine.StatusChanged || s.Status == engine.StatusFailed || s.Status == engine.StatusReverted)
-	})
 }
 
 // mostNames is how many names a line lists before it counts them.
@@ -195,13 +170,22 @@ func nextRun(rep *engine.Report, s Style) []Line {
 	case own.IsZero():
 		return nil
 	case !knowsAll:
-		return []Line{{s.Say("next"), s.Say("when a renewal is due is unknown, because not all masters were checked")}}
+		return []Line{{s.Say("next"), unknownDue(rep.LeftOut, s)}}
 	}
 	next := []Line{{s.Say("next"), s.Say("renewal is due on %s", first.UTC().Format(s.Say("2 Jan 2006")))}}
 	if slices.ContainsFunc(Warnings(rep), func(n Note) bool { return n.Advice.Runs(advice.Kubelets) }) {
 		next = append(next, Line{s.Say("next"), s.Say("the workers may be due now")})
 	}
 	return next
+}
+
+// unknownDue names the masters because of which nobody knows when the next renewal is due.
+func unknownDue(leftOut *engine.Report, s Style) string {
+	unread := slices.DeleteFunc(slices.Clone(leftOut.Order), func(host string) bool { return !leftOut.Hosts[host].Due.IsZero() })
+	if len(unread) == 1 {
+		return s.Say("renewal unknown: %s was not checked", s.Names(unread, mostNames))
+	}
+	return s.Say("renewal unknown: %s were not checked", s.Names(unread, mostNames))
 }
 
 // firstDue returns when the first host of a report is due, or zero, and whether that time is known for all hosts.
@@ -343,7 +327,7 @@ func Outcome(o engine.Outcome) string {
 		engine.OutcomePartial:     display.Message("failed, needs manual attention"),
 		engine.OutcomeInterrupted: display.Message("interrupted"),
 		engine.OutcomeStopped:     display.Message("stopped before it was finished"),
-		engine.OutcomeNotReached:  display.Message("not reached"),
+		engine.OutcomeNotReached:  display.Message("not started"),
 	}[o]
 }
 

@@ -71,7 +71,7 @@ func (j *judge) verdict(t *testing.T, end, everywhere snapshot, said string) (ex
 	isNamed := func(name string) bool {
 		return regexp.MustCompile(regexp.QuoteMeta(name) + `([\s,;:]|$)`).MatchString(said)
 	}
-	claimsSuccess := strings.Contains(said, "all changes were rolled back") || strings.Contains(said, "no changes were left")
+	claimsSuccess := strings.Contains(said, "all changes were rolled back") || strings.Contains(said, "try again: certbook run")
 
 	for _, name := range differing(j.expected, end.entries) {
 		exceptions++

@@ -97,7 +97,7 @@ insert:
 	failed := c.ask("rollback", c.last().run, "-f", overlay, "--set", "restart=none", "--set", "verify_served=false", "--yes")
 	require.Equal(t, 5, failed.exit, failed.errors)
 	require.NoError(t, c.judge.Accept())
-	require.Regexp(t, `^run renew `, firstAdvice(failed.errors), "the repair comes before another try")
+	require.Regexp(t, `finish the rollback: .*\nnext: or stop going back, and repair the cluster: `, failed.errors)
 
 	require.Equal(t, ending{pastes: 1}, c.followAdvice())
 	require.NotContains(t, c.last().errors, "finish the rollback")

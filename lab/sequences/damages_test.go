@@ -106,7 +106,7 @@ func TestLostPeerCertificate(t *testing.T) {
 	require.Equal(t, 1, run.exit)
 	require.Contains(t, run.errors, "the certificates of m2 keep etcd or the API server down there")
 	require.NotContains(t, run.errors, "attempt 1 of")
-	require.Contains(t, run.errors, "\nnext: repair m2 first, because ")
+	require.Contains(t, run.errors, "\nnext: or instead, repair m2 first, because ")
 
 	repair := c.paste(firstAdvice(run.errors))
 	require.Zero(t, repair.exit, repair.errors)

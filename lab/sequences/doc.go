@@ -37,6 +37,19 @@
 // work. Afterwards the judge must accept the cluster, unless a file is lost and the repair says what a person has to do
 // by hand. One more repair must change no byte.
 //
+// # Bad days
+//
+// TestBadDays has two clusters on one controller. On one of them a renewal, a timer, a repair, a rotation or a rollback
+// fails, because of a hook or a master that is down. Checks and a renewal of the other cluster follow. Its rules are:
+//
+//   - After every command that writes metrics, their dates and verdict equal those of the check that follows it.
+//   - The summary, the status and the notification recommend the same command. Once the cause is removed, that command
+//     finishes what the user had begun, with the user's overlay.
+//
+// This command tries more seeds:
+//
+//	go test -tags full -timeout 0 -run TestBadDays ./lab/sequences -bad-days 42 -first 8
+//
 // # Running a search
 //
 // A search ends with a line that has its count; see package counts.

@@ -40,6 +40,10 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 		Members:    membersAfter(origin.Invocation, inventory),
 		Compiles:   c.compiles,
 	}
+	generated, _ := o.inventorySource().ClusterName("", inventory) // Only a name that is given can be wrong.
+	if o.Name == generated && generated != inventory.Name.Value {  // A resumed run has that name from its log.
+		adviser.Cluster = ""
+	}
 	if o.RunDir != DefaultRunDir() {
 		adviser.RunDir = o.RunDir
 	}
@@ -84,12 +88,25 @@ func (c *Cluster) compiles(playbook string, settings advice.Settings) bool {
 	return docs.Validate() == nil || job.withoutMisfits(docs, mode{}).Validate() == nil
 }
 
-// addAdvice gives a result its route, and what the check after a failure has found.
-func (j *Job) addAdvice(r *Result, after nextstep.Aftermath) {
+// ending returns what the adviser needs to know about a result.
+func (j *Job) ending(r *Result) nextstep.Ending {
+	end := nextstep.Ending{Report: r.Report, Check: r.check}
+	isPlainCheck := j.isCheck() && !j.origin.Repair.HasCommand()
+	onlyLooked := r.Report.Run.Plan && (isPlainCheck || r.Outcome == Interrupted)
+	if r.Report.Outcome != engine.OutcomeOK && !onlyLooked {
+		end.NeedsAdvice, end.Runs = true, j.cluster.runsAfter(r.Report.Run.ID, r.Report.Outcome)
+	}
+	return end
+}
+
+// addAdvice gives a result its route, what the check after a failure has found, and the next step.
+func (j *Job) addAdvice(r *Result, m mode) {
 	j.adviserOf(r).Diagnose(r.Report, nil)
-	after.ShareWith(r.Report)
-	r.aftermath = after
-	r.Next = after.Lines(j.Scope().ForUser())
+	end := j.ending(r)
+	j.adviser().ShareCheck(end)
+	isOfRollout := j.cluster.opt.Fleet != "" && !j.earlier.isResumedByHand
+	isOnlyPlan := r.Report.Run.Plan && !m.unattended
+	r.Next = j.adviser().Next(end, !isOfRollout && !isOnlyPlan)
 }
 
 // Scope returns what an advised command needs to work on all hosts of this job. Paths are as they were given.
@@ -103,11 +120,13 @@ func (j *Job) RepeatFlags() []string {
 
 // Diagnose adds to the result of a check what this machine knows: the user's own kubeconfig, and the operation that
 // it has left unfinished on the cluster. The commands of the report's route get the flags of this job.
-// If the status knows the cluster, it gets the result.
+// The status gets the result, unless it does not know the cluster and no host could be read.
 func (j *Job) Diagnose(check *Result) {
 	runs := j.cluster.allRuns()
 	j.adviserOf(check).DiagnoseCheck(check.Report, runs)
-	j.saveCheck(check, runs, false)
+	host, _ := firstChecked(check.Report)
+	isOfFleet := j.cluster.opt.AnyVariables // A fleet keeps a status of its own.
+	j.saveCheck(check, runs, host != "" && !isOfFleet)
 }
 
 // OutdatedKubeconfig returns the kubeconfig of this machine's user if it lacks what the masters have

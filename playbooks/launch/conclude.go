@@ -21,20 +21,25 @@ import (
 
 // conclusion is what was found out and sent at the end of a run.
 type conclusion struct {
-	aftermath  nextstep.Aftermath
+	check      *engine.Report // It has followed the run, and may be nil.
 	sent       monitoring.Sent
 	unfinished []string // lines about the operations that other runs have left open
 }
 
 // concludeRun checks the cluster if a run has failed, and publishes the result.
-func (j *Job) concludeRun(ctx context.Context, r *Result, m mode) *conclusion {
+func (j *Job) concludeRun(ctx context.Context, r *Result, m mode, ctl Control) *conclusion {
 	rep := r.Report
-	end := &conclusion{aftermath: j.checkAfterFailure(ctx, r, m)}
+	r.check = j.checkAfterRun(ctx, r, m, ctl)
+	end := &conclusion{check: r.check}
 	triesAgain := m.unattended && engine.IsLocked(rep.Err)
 	if j.skipsStatus || triesAgain {
 		return end
 	}
-	found := j.adviser().Status(rep, end.aftermath)
+	found := j.adviser().Status(j.ending(r))
+	if j.origin.Invocation.Playbook == checkPlaybook && !found.Run.Changed { // It leaves what 'certbook check' does.
+		found.Run, found.Next = nil, nil
+		found.ByCheck = !m.unattended && j.cluster.opt.Notify == nil && j.cluster.opt.Metrics == ""
+	}
 	refusedByLock := hostsWhere(rep, func(h *engine.HostReport) bool { return errors.As(h.Err, new(*engine.AbandonedError)) })
 	j.findAbandoned(ctx, &found, refusedByLock)
 	end.sent = j.cluster.publish(ctx, &found, rep.Run.ID)
@@ -60,7 +65,8 @@ func (j *Job) saveCheck(check *Result, runs history.Runs, create bool) {
 	}
 	adviser := j.adviser()
 	adviser.Warn = check.warn
-	if err := store.SaveCheck(adviser.Status(check.Report, nextstep.Aftermath{}), runs, create); err != nil {
+	err = store.SaveCheck(adviser.Status(nextstep.Ending{Report: check.Report}), runs, create)
+	if err != nil && !knowsNothing {
 		fmt.Fprintf(j.cluster.opt.Notices, "warning: the status lacks the result of this check, because it cannot be saved: %s\n", display.Line(err.Error()))
 	}
 }

@@ -50,7 +50,7 @@ func (j *Job) requireGuards(rep *engine.Report) error {
 	}
 	problem := display.Message("nothing was changed, because %s would change a CA or sa.key without the step %s (%s)", j.docs.Playbook.Name.Value, unplaced[0].Value, unplaced[0].Pos)
 	next := display.Message("insert that step at a place, such as before_run, or let a person start the run")
-	return errors.New(problem + "\nnext: " + next)
+	return display.WithFix(errors.New(problem), next)
 }
 
 // holdsBackKeys reports whether an unattended run must not begin, because it would make keys or write CAs before it

@@ -100,7 +100,8 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 		j.warnOfUnread(r)
 	}
 	if !ctl.Undiagnosed {
-		j.addAdvice(r, j.checkAfterFailure(ctx, r, m))
+		r.check = j.checkAfterRun(ctx, r, m, ctl)
+		j.addAdvice(r, m)
 	}
 	if j.isUnattended(m) {
 		r.setUrgency(monitoring.Sent{})

@@ -19,7 +19,8 @@ type earlierRuns struct {
 	started      time.Time   // the start of the run that expressions see; zero is now
 	done         engine.Past // what is not repeated
 
-	wasUnattended bool // A timer has started the operation.
+	wasUnattended   bool // A timer has started the operation.
+	isResumedByHand bool // A person resumes it, and no rollout.
 
 	// These are for a rollback.
 	undo     *engine.Undo

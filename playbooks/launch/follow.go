@@ -6,14 +6,12 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
-	"certbook/playbooks/internal/nextstep"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
-// This file prepares the jobs that follow from another one: what it advises, and the check after its failure.
+// This file prepares the jobs that another one advises.
 
 // Follow prepares the command that some advice names, for the hosts and with the settings of this job. The advice is to
 // check, to run a playbook, or to resume a run.
@@ -68,30 +66,4 @@ func (j *Job) leftOut(run advice.Advice, kept advice.Settings) (overlays []strin
 		}
 	}
 	return overlays
-}
-
-// afterFailureTimeout ends the check if the run has failed because a host hangs.
-const afterFailureTimeout = 40 * time.Second
-
-// checkAfterFailure checks the cluster if its state may be the reason why a run or a plan has failed.
-func (j *Job) checkAfterFailure(ctx context.Context, r *Result, m mode) nextstep.Aftermath {
-	hasFailed := r.Err != nil && slices.Contains([]Outcome{Failed, Manual, Waiting}, r.Outcome)
-	failure := nextstep.Failure{Playbook: r.Origin.Playbook, Report: r.Report, Err: r.Err, Waits: r.Outcome == Waiting}
-	if !hasFailed || !failure.NeedsCheck() {
-		return nextstep.Aftermath{}
-	}
-	ctx, cancel := context.WithTimeout(ctx, afterFailureTimeout)
-	defer cancel()
-	o := j.options(m)
-	o.Limit = j.Scope().Without // The masters that the run has left out may be the reason.
-	check, err := j.loadAdvised(ctx, advice.Check(), o)
-	if err != nil {
-		return nextstep.Aftermath{}
-	}
-	checked, err := check.Check(ctx, "", Control{})
-	if err != nil || checked.Outcome == Interrupted {
-		return nextstep.Aftermath{}
-	}
-	id := r.Report.Run.ID
-	return j.adviser().AfterFailure(id, checked.Report, j.cluster.runsAfter(id, r.Report.Outcome))
 }

@@ -47,6 +47,8 @@ type mode struct {
 
 	warnings *[]string // collects the warnings about the documents, for the end of a run; may be nil
 
+	follows *engine.Report // It is the run after which this check is made, or nil.
+
 	beyondLimit func() *engine.Report // waits for the check of the masters that --limit leaves out; may be nil
 	mayBeOff    []string              // hosts that are not worth a long wait, besides those that --limit excludes by name
 }

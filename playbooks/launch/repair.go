@@ -266,5 +266,7 @@ func (r *repair) report(ctx context.Context, c *Cluster, err error) {
 	if r.Outcome != Waiting {
 		last.Err = errors.Join(last.Err, err)
 	}
-	r.checker.concludeCheck(ctx, &last)
+	checker := *r.checker
+	checker.origin.Repair = r.site.adviser().Repair()
+	checker.concludeCheck(ctx, &last)
 }

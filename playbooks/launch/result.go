@@ -6,7 +6,6 @@ import (
 	"certbook/engine"
 	"certbook/engine/report"
 	"certbook/playbooks/internal/monitoring"
-	"certbook/playbooks/internal/nextstep"
 )
 
 // Outcome is how a run or a plan has ended, by what its caller has to do next.
@@ -36,7 +35,7 @@ type Result struct {
 	Attention bool  // there is a problem that the run does not fix, whatever the outcome
 	Urgent    bool  // of an unattended run: a certificate will expire unless a person acts, or the result could not be reported
 
-	Next []string // what to do about Err: whole commands, each in a sentence
+	Next []string // what to do after a failure or an interruption: at most two sentences, with whole commands
 
 	Report *engine.Report // by host and step
 	Origin engine.Origin
@@ -47,8 +46,8 @@ type Result struct {
 
 	Unfinished []string // lines about other runs that have left changes halfway, and what to do
 
-	warn        string // of a check: the value of --warn
-	aftermath   nextstep.Aftermath
+	warn        string         // of a check: the value of --warn
+	check       *engine.Report // the check that has followed the run, or nil
 	beyondLimit *engine.Report // of a check: that of the masters which --limit leaves out, or nil
 
 	checkpoint, signature []byte // the last ones of a signed log

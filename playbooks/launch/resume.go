@@ -2,7 +2,10 @@ package launch
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -36,12 +39,25 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	if err := j.useDocumentsOf(run); err != nil {
 		return nil, nextstep.WithMissedCleanup(err, past)
 	}
-	fmt.Fprintf(o.Notices, "resuming run %s of %s: %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook), display.Line(run.Ended()))
+	fmt.Fprintf(o.Notices, "resuming run %s of %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook))
 	j.docs.Playbook = past.Playbook(j.docs.Playbook)
-	j.origin = engine.Origin{Invocation: run.Origin.Invocation, Resumes: run.ID, Displaces: run.Origin.Displaces}
+	in := withMovedInventory(run.Origin.Invocation, j.origin.Invocation)
+	j.origin = engine.Origin{Invocation: in, Resumes: run.ID, Displaces: run.Origin.Displaces}
 	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, firstAttempt: past.Operation.First().ID, done: past.Done}
 	j.earlier.wasUnattended = c.wasUnattended(j.earlier.firstAttempt)
+	j.earlier.isResumedByHand = c.opt.Rollout == ""
 	return j, nil
+}
+
+// withMovedInventory returns the flags of an earlier run. If its inventory no longer exists, they have the present one.
+func withMovedInventory(earlier, present *engine.Invocation) *engine.Invocation {
+	_, err := os.Stat(earlier.Inventory)
+	if !errors.Is(err, os.ErrNotExist) || !filepath.IsAbs(earlier.Inventory) || !filepath.IsAbs(present.Inventory) {
+		return earlier
+	}
+	moved := *earlier
+	moved.Inventory, moved.MoreInventories = present.Inventory, present.MoreInventories
+	return &moved
 }
 
 // continuing returns the cluster for resuming or undoing a run. An earlier release may have begun that run with

@@ -30,7 +30,8 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 		return c.backOut(ctx, past)
 	}
 	o := c.opt
-	if err := o.useHostsOf(past.Run); err != nil {
+	last := past.Operation.Last() // It has the new path of an inventory that was moved.
+	if err := o.useHostsOf(last); err != nil {
 		return nil, err
 	}
 	c = c.with(o)
@@ -41,8 +42,8 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The status knows the cluster by the inventories of that run, wherever they are now.
-	then := past.Run.Origin.Invocation
+	// The status knows the cluster by the inventories of that run.
+	then := withMovedInventory(last.Origin.Invocation, j.origin.Invocation)
 	j.origin.Invocation.Inventory = then.Inventory
 	j.origin.Invocation.MoreInventories = then.MoreInventories
 	j.origin.Undoes = past.Run.ID

@@ -112,7 +112,7 @@ func (j *Job) runner(plan *engine.Plan, m mode, ctl Control, log func(engine.Eve
 		dial = dialer.Dial
 	}
 	return &engine.Runner{
-		Dial:        dial,
+		Dial:        skippingUnreachable(m.follows, dial),
 		Now:         time.Now,
 		Sleep:       sleep,
 		Rand:        rand.Float64,
@@ -152,7 +152,7 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 		j.adviser().WarnOfWorkers(rep, j.Workers())
 		nextstep.ReportMissedCleanups(rep, missed)
 		j.findOverdue(rep, m)
-		end = j.concludeRun(ctx, newResult(rep, origin), m)
+		end = j.concludeRun(ctx, newResult(rep, origin), m, ctl)
 		return end.sent.Events
 	}
 	if ctl.Alter != nil {
@@ -161,9 +161,10 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 
 	r := newResult(runner.Run(ctx, plan, origin), origin)
 	if end == nil { // The caller has removed Notify with Control.Alter, or has made the run a dry run.
-		end = &conclusion{aftermath: j.checkAfterFailure(ctx, r, m)}
+		end = &conclusion{check: j.checkAfterRun(ctx, r, m, ctl)}
 	}
-	j.addAdvice(r, end.aftermath)
+	r.check = end.check
+	j.addAdvice(r, m)
 	r.Unfinished = end.unfinished
 	if m.unattended {
 		r.setUrgency(end.sent)

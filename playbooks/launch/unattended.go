@@ -2,7 +2,6 @@ package launch
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -70,11 +69,15 @@ func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job,
 	refusal := j.cleanupRefusal(j.missedCleanups())
 	switch {
 	case refusal != nil && (hasWork || r.Outcome.OK()): // The refusal is reported like any other failure of a timer.
-		r.Outcome, r.Err = Failed, refusal
+		r.Outcome, r.Err, r.Next = Failed, refusal, nil
 	case hasWork:
 		r.Outcome, r.Err = j.mayRun(ctx, plan, r.Report)
-		r.aftermath = j.checkAfterFailure(ctx, r, m)
-		r.Next = r.aftermath.Lines(j.Scope().ForUser())
+		r.Next = nil
+		if r.Outcome == Failed {
+			r.Report.Outcome, r.Report.Err = engine.OutcomeUnchanged, r.Err
+			r.check = j.checkAfterRun(ctx, r, m, ctl)
+			j.addAdvice(r, m)
+		}
 	}
 	if r.Outcome == Busy || r.Outcome == Interrupted {
 		return r, j, nil
@@ -112,9 +115,8 @@ func (j *Job) onlyWorkersFail(r *Result) bool {
 // or could be working unnoticed.
 func (j *Job) mayRun(ctx context.Context, plan *engine.Plan, rep *engine.Report) (Outcome, error) {
 	if reason := gate.Unlocked(rep); reason != "" && !j.mayRecover(plan, rep) {
-		problem := display.Message("something is due, but nothing was changed: the cluster cannot be locked, so another run could be working on it: %s", reason)
-		next := display.Message("check the API server, then renew with 'certbook run', or 'certbook run recover' if certificates have expired")
-		return Failed, errors.New(problem + "\nnext: " + next)
+		return Failed, display.Errorf("something is due, but nothing was changed: the cluster cannot be locked, "+
+			"so another run could be working on it: %s", reason)
 	}
 	if err := j.requireGuards(rep); err != nil {
 		return Failed, err
@@ -140,7 +142,7 @@ func (j *Job) concludeCheck(ctx context.Context, r *Result) {
 	if monitoring.FindNoKubectl(r.Report) {
 		r.Attention = true
 	}
-	found := j.adviser().Status(r.Report, r.aftermath)
+	found := j.adviser().Status(j.ending(r))
 	if r.Err != nil {
 		found.Fail(r.Err.Error())
 	}
@@ -168,7 +170,7 @@ func (j *Job) endsRollout(r *Result) bool {
 func (j *Job) concludeLook(ctx context.Context, dryRun *Result, ctl Control) *Result {
 	j.addWorkers(ctx, dryRun.Report, mode{unattended: true}, ctl.Stop)
 	r := newResult(dryRun.Report, dryRun.Origin)
-	j.addAdvice(r, dryRun.aftermath)
+	j.addAdvice(r, mode{unattended: true})
 	j.concludeCheck(ctx, r)
 	return r
 }

@@ -70,7 +70,7 @@ func (j *Job) checkHosts(ctx context.Context, hosts []string, dueWithin string, 
 	if err != nil {
 		return nil, err
 	}
-	check := mode{dryRun: true, addsHosts: true, unattended: m.unattended, mayBeOff: m.mayBeOff}
+	check := mode{dryRun: true, addsHosts: true, unattended: m.unattended, mayBeOff: m.mayBeOff, follows: m.follows}
 	plan, err := docs.Compile(docs.Actions(j.actionContext(check)), documents.NewDryRun())
 	if err != nil {
 		return nil, err

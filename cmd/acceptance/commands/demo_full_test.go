@@ -41,7 +41,7 @@ func TestDemoInterrupted(t *testing.T) {
 	require.NoError(t, d.Process.Signal(syscall.SIGINT))
 	require.Equal(t, 130, d.Ends(t))
 	require.Regexp(t, `  m1  renew                  changed`, d.Errors.String())
-	require.Regexp(t, `not done: m1 from step \w+ on \(\d+ steps\), m2 from step \w+ on`, d.Errors.String())
+	require.Regexp(t, `certbook: interrupted\nnext: finish the run: `, d.Errors.String())
 	require.Regexp(t, `(?m)^m1: interrupted\nm2, m3: not changed$`, d.Out.String())
 	require.NotContains(t, d.Out.String(), "# All certificates are valid for a year.")
 	code, out, _ := clitest.Certbook(t, "audit", "verify", "--run-dir", filepath.Join(dir, "runs"))

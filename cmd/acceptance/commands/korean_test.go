@@ -41,6 +41,6 @@ plays:
 		text := took.ReplaceAllString(strings.ReplaceAll(stdout+string(log), runs, "RUNS"), "")
 		texts = append(texts, varies.ReplaceAllString(text, "~"))
 	}
-	require.Contains(t, texts[0], "then resume the run: certbook resume")
+	require.Contains(t, texts[0], "then finish the run: certbook resume")
 	require.Equal(t, texts[0], texts[1])
 }

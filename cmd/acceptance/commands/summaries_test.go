@@ -52,7 +52,7 @@ func TestAdviceAfterCtrlC(t *testing.T) {
 	b.Errors.Waits(t, "stopping after the current step")
 	require.NoError(t, b.gate.Close())
 	require.Equal(t, 130, b.Ends(t))
-	advised := regexp.MustCompile(`continue with 'certbook (resume [^']+)'`).FindStringSubmatch(b.Errors.String())
+	advised := regexp.MustCompile(`next: finish the run: certbook (resume .+)`).FindStringSubmatch(b.Errors.String())
 	require.NotNil(t, advised)
 	_, status, _ := clitest.Certbook(t, "status", "--run-dir", b.runs)
 	require.Contains(t, status, "finish the run: certbook "+advised[1]+"\n")

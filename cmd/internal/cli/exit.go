@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -13,7 +12,6 @@ import (
 	"certbook/engine/report"
 	"certbook/playbooks/launch"
 	"certbook/schema"
-	"certbook/schema/advice"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
@@ -170,20 +168,20 @@ func signalCode(sig os.Signal) int {
 // success.
 func (l job) outcome(r result) error {
 	switch {
+	case r.Outcome == launch.Interrupted && r.Report.Run.Plan:
+		return &exitError{code: signalCode(r.signal), text: display.Message("interrupted; nothing was changed")}
 	case r.Outcome == launch.Interrupted:
-		return &exitError{code: signalCode(r.signal), text: l.advice(r).Interrupted(l.prompts.std.style(l.prompts.std.err, false).Language)}
-
+		return &exitError{code: signalCode(r.signal), text: r.withNext(display.Message("interrupted"))}
 	case r.Outcome.OK() && r.Attention && !r.Report.Run.Plan:
 		return &exitError{code: r.attentionCode()}
 	case r.Outcome.OK():
 		return nil
 	}
 	exit := &exitError{code: cmp.Or(map[launch.Outcome]int{launch.Waiting: r.attentionCode(), launch.Manual: 5}[r.Outcome], 1)}
-	isOnTerminal := l.prompts.std.style(l.prompts.std.err, false).Width > 0
-	if r.Outcome == launch.Waiting || isOnTerminal { // Hosts often fail, or wait, for the same reason.
-		exit.text = l.withNext(r, report.Failures(r.Report))
+	if r.Report.Err != nil { // Hosts often fail, or wait, for the same reason.
+		exit.text = r.withNext(report.Failures(r.Report))
 	} else if r.Err != nil {
-		exit.text = l.withNext(r, r.Err.Error())
+		exit.text = r.withNext(r.Err.Error())
 	}
 	return exit
 }
@@ -196,17 +194,9 @@ func (r result) attentionCode() int {
 	return 3
 }
 
-// withNext adds the commands that its failure names to a text about a result. A plan also gets the run that avoids
-// its error, if the error knows one. For a run, [job.finish] adds that.
-func (l job) withNext(r result, text string) string {
-	lines := slices.Clone(r.Next)
-	var known interface{ WayOut() advice.Advice }
-	if r.Report.Run.Plan && errors.As(r.Err, &known) && known.WayOut().Set != "" {
-		for _, step := range l.advice(r).Next(nil) {
-			lines = append(lines, step.String())
-		}
-	}
-	for _, next := range lines {
+// withNext adds the next steps to a text about a result.
+func (r result) withNext(text string) string {
+	for _, next := range r.Next {
 		text += "\nnext: " + display.Line(next)
 	}
 	return strings.TrimPrefix(text, "\n")

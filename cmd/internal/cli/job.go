@@ -55,11 +55,6 @@ func (l job) shareScope() {
 	}
 }
 
-// advice returns what is needed to say what to do after a run.
-func (l job) advice(r result) advice.Run {
-	return advice.Run{Report: r.Report, Origin: r.Origin, Dir: l.runDir, Scope: new(l.Scope().ForUser()), Workers: l.Workers()}
-}
-
 // result is the report of a run or a plan.
 type result struct {
 	*launch.Result

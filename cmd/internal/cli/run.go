@@ -167,7 +167,7 @@ func (l job) confirmPlan(ctx context.Context) error {
 func (l job) failedPlan(rep result, text string) error {
 	err := l.outcome(rep)
 	if exit, ok := errors.AsType[*exitError](err); ok && rep.Outcome != launch.Interrupted {
-		exit.text = l.withNext(rep, cmp.Or(report.OtherFailures(rep.Report), text))
+		exit.text = rep.withNext(cmp.Or(report.OtherFailures(rep.Report), text))
 	}
 	return err
 }
@@ -175,9 +175,14 @@ func (l job) failedPlan(rep result, text string) error {
 // finish prints the report of a run, and returns the error for its exit code.
 func (l job) finish(ctx context.Context, rep result) error {
 	std := l.prompts.std
-	next := l.advice(rep).Next(rep.LogErr)
-	printErr := l.printReport(rep, next)
+	if rep.LogErr != nil {
+		rep.Next = append([]string{advice.WritableDir(l.runDir)}, rep.Next[:min(1, len(rep.Next))]...)
+	}
+	printErr := l.printReport(rep)
 	style := std.style(std.err, false)
+	for _, line := range l.leftovers(rep) {
+		fmt.Fprintln(std.err, display.Wrap(style.Text(line), style.Width, 2))
+	}
 	fmt.Fprintln(std.err, style.Say("audit log: %s", rep.Log))
 	for _, hint := range []string{l.windowHint(rep), l.kubeconfigHint(rep), l.timerHint(rep)} {
 		if hint != "" {
@@ -189,9 +194,6 @@ func (l job) finish(ctx context.Context, rep result) error {
 	}
 	copyErr := l.copyCheckpoint(ctx, rep)
 	if outcome := l.outcome(rep); outcome != nil {
-		if len(next) > 0 {
-			outcome = fmt.Errorf("%w\n%s", outcome, advice.Text(next, style.Language, style.Width))
-		}
 		return outcome
 	}
 	return errors.Join(printErr, rep.LogErr, copyErr)
@@ -217,27 +219,22 @@ func (l job) timerHint(rep result) string {
 }
 
 // printReport prints the report of a run. The JSON form includes what to do next.
-func (l job) printReport(rep result, next []advice.Step) error {
+func (l job) printReport(rep result) error {
 	var text bytes.Buffer
 	if l.output == "json" {
-		var lines []string
-		lines = append(lines, rep.Next...)
-		for _, step := range next {
-			lines = append(lines, step.String())
-		}
-		if err := report.JSON(&text, rep.Report, lines...); err != nil {
+		if err := report.JSON(&text, rep.Report, rep.Next...); err != nil {
 			return err
 		}
 	} else {
 		style := l.prompts.std.style(l.prompts.std.out, l.verbose)
-		report.Result(&text, rep.Report, style)
+		report.Result(&text, rep.shownAfterRun(), style)
 		found := overview.New(rep.Report, time.Now())
 		found.Language = style.Language
 		hasFoundNothing := rep.Outcome.OK() && found.NoMaster()
 		if (len(rep.Report.Postponed()) > 0 || hasFoundNothing) && found.Sentence() != "" {
 			fmt.Fprintln(&text, display.Wrap(found.Sentence(), style.Width, 0))
 		}
-		if again := found.RenewedAgain(); again != "" && rep.Origin.Undoes != "" {
+		if again := found.RenewedAgain(); again != "" && rep.Origin.Undoes != "" && rep.Outcome.OK() {
 			fmt.Fprintln(&text, display.Wrap(again, style.Width, 0))
 		}
 	}

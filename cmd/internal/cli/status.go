@@ -51,7 +51,7 @@ func showStatus(std streams, runDir, output string) error {
 			return err
 		}
 	} else if style := std.style(std.out, false); len(list) == 0 {
-		record := advice.Run("check").ForUser().Command() + launch.RunDirFlag(runDir)
+		record := advice.Check().ForUser().Command() + launch.RunDirFlag(runDir)
 		fmt.Fprintln(std.out, style.Say("No cluster is known here yet. To check one and record it: %s", record))
 		fmt.Fprintln(std.out, style.Say("That checks this machine. To name the masters, add -i m1,m2,m3 or -i FILE."))
 	} else {

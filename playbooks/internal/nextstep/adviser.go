@@ -128,19 +128,27 @@ func exists(file string) bool {
 
 // Status returns what a run or a check has found, for the status of the cluster. Its advice works in any directory,
 // since it is read later.
-func (a Adviser) Status(rep *engine.Report, after Aftermath) status.Cluster {
+func (a Adviser) Status(end Ending) status.Cluster {
+	found := a.found(end)
+	found.SetMembers(a.Members)
+	scope := a.scope(a.Origin.Invocation)
+	if end.NeedsAdvice {
+		found.Recommend(end.Report, a.Origin, end.Runs, scope)
+	}
+	found.Diagnose(status.Circumstances(nil, a.IsOfCluster, a.withLeftOut(scope, end.Report)))
+	return found
+}
+
+// found returns the result of a run, with the hosts as the check after it has found them.
+func (a Adviser) found(end Ending) status.Cluster {
 	in := *a.Origin.Invocation
 	if a.Warn != "" {
 		in.Set = append(slices.Clip(in.Set), "renew_before="+a.Warn)
 	}
-	found := status.Of(rep, &in, time.Now())
-	if after.hosts != nil { // The check is newer, and has looked at everything.
-		found.Hosts = slices.Clone(after.hosts)
+	found := status.Of(end.Report, &in, time.Now())
+	if end.Check != nil {
+		found.AddCheck(end.Check)
 	}
-	found.SetMembers(a.Members)
-	scope := a.withLeftOut(a.scope(a.Origin.Invocation), rep)
-	found.Diagnose(status.Circumstances(nil, a.IsOfCluster, scope))
-	found.Next = after.Lines(scope)
 	return found
 }
 

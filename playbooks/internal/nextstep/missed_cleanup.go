@@ -17,8 +17,17 @@ import (
 
 // DescribeMissed returns a sentence that names the run, the host and the steps.
 func DescribeMissed(m history.MissedCleanup) string {
-	return display.Message("run %s has left these steps at always_after_host undone on %s: %s",
-		m.Operation.Last().ID, display.Line(m.Host), display.Line(strings.Join(m.Steps, ", ")))
+	hooks, host, last := display.Line(strings.Join(m.Steps, ", ")), display.Line(m.Host), m.Operation.Last()
+	var replay engine.Replay
+	_ = history.DirOf(last.Log).Events(last.ID, replay.Add) // This log has just been read.
+	hasFailed := func(s *engine.StepReport) bool { return s.ID == m.Steps[0] && s.Status == engine.StatusFailed }
+	switch {
+	case len(m.Steps) != 1:
+		return display.Message("run %s: the cleanup hooks %s did not finish on %s", last.ID, hooks, host)
+	case slices.ContainsFunc(replay.Report().Steps[m.Host], hasFailed):
+		return display.Message("run %s: the cleanup hook %s failed on %s", last.ID, hooks, host)
+	}
+	return display.Message("run %s: the cleanup hook %s did not finish on %s", last.ID, hooks, host)
 }
 
 // MissedCleanupError returns the error of a new run that is refused because of missed steps.
@@ -27,12 +36,10 @@ func (a Adviser) MissedCleanupError(missed []history.MissedCleanup) error {
 	for _, m := range missed {
 		lines = append(lines, DescribeMissed(m))
 	}
-	lines = append(lines, display.Message("no new run begins until they are done; nothing was changed"))
+	lines = append(lines, display.Message("no new run begins until the cleanup is done; nothing was changed"))
 	stopped := status.Stopped{Operation: missed[0].Operation}
-	for _, way := range stopped.Ways(a.Scope()) {
-		lines = append(lines, "next: "+way)
-	}
-	lines = append(lines, "next: "+display.Message("or do those steps by hand, and repeat this command with --break-lock"))
+	lines = append(lines, "next: "+stopped.Ways(a.Scope())[0])
+	lines = append(lines, "next: "+display.Message("or do the cleanup by hand, and repeat this command with --break-lock"))
 	return errors.New(strings.Join(lines, "\n"))
 }
 
@@ -48,7 +55,7 @@ func ReportMissedCleanups(rep *engine.Report, missed []history.MissedCleanup) {
 		}
 		h.Findings = append(h.Findings, engine.Finding{
 			What: DescribeMissed(m),
-			Cure: display.Message("this run has not made up for them; do them by hand, unless you already have"),
+			Cure: display.Message("this run has not done that cleanup; do it by hand, unless you already have"),
 		})
 	}
 }

@@ -21,13 +21,8 @@ func (s Source) HasPathOf(other Source) bool {
 	return s.Inventory == other.Inventory && s.Root == other.Root
 }
 
-// ChosenName returns the name, or "" if Certbook has made it from the list of masters, with which it changes.
-func (s Source) ChosenName() string {
-	if endsInHash().MatchString(s.Name) {
-		return ""
-	}
-	return s.Name
-}
+// EndsInHash reports whether a name looks like those that Certbook generates. A user may choose such a name too.
+func EndsInHash(name string) bool { return endsInHash().MatchString(name) }
 
 var endsInHash = lazy.Regexp(`-[0-9a-f]{8}$`)
 
@@ -38,7 +33,11 @@ type Evidence struct {
 	IsGone  bool     // The file of its inventory no longer exists.
 	Hosts   []string // These are the names in the inventory, sorted.
 	Masters []Master
+
+	IsNameGenerated bool // Certbook has made the name from the list of masters, with which it changes.
 }
+
+func (e Evidence) hasChosenName() bool { return e.Name != "" && !e.IsNameGenerated }
 
 // Same reports whether two records are about the same cluster. In doubt they are not, because a cluster that is listed
 // twice does less harm than one that is hidden.
@@ -53,7 +52,7 @@ func Same(a, b Evidence) bool {
 	samePath := a.HasPathOf(b.Source)
 	mayBeOneFile := samePath || a.IsGone || b.IsGone
 	sharesNode := anyPair(a.Masters, b.Masters, isSameNode)
-	namesDiffer := a.ChosenName() != "" && b.ChosenName() != "" && !sameName
+	namesDiffer := a.hasChosenName() && b.hasChosenName() && !sameName
 	switch {
 	case namesDiffer: // It was renamed, unless both names are still in use, as for clones of one image.
 		return different == 0 && sharesNode && mayBeOneFile
@@ -93,12 +92,12 @@ func Find(records []Evidence, e Evidence) int {
 }
 
 func (e Evidence) hadOtherName() bool {
-	return slices.ContainsFunc(e.Former, func(s Source) bool { return s.ChosenName() != "" && s.Name != e.Name })
+	return slices.ContainsFunc(e.Former, func(s Source) bool { return s.Name != "" && !EndsInHash(s.Name) && s.Name != e.Name })
 }
 
 // answersTo reports whether the cluster was reached through a source. That lacks the name if its inventory cannot be read.
 func (e Evidence) answersTo(s Source) bool {
-	lacksOnlyName := s.Name == "" && e.ChosenName() != "" && e.HasPathOf(s)
+	lacksOnlyName := s.Name == "" && e.hasChosenName() && e.HasPathOf(s)
 	return s == e.Source || lacksOnlyName || slices.Contains(e.Former, s)
 }
 

@@ -12,6 +12,7 @@ func record(name, inventory, master, keys string) Evidence {
 	node, address, _ := strings.Cut(master, "@")
 	m := Master{Node: node, Address: address, CAs: keys, Keys: map[string][]string{}}
 	e := Evidence{Source: Source{Name: name, Inventory: inventory}, Hosts: []string{node}}
+	e.IsNameGenerated = strings.HasPrefix(name, "stdin-")
 	for i, key := range strings.Fields(keys) {
 		m.Keys[[]string{"ca", "etcd-ca", "sa"}[i]] = strings.Split(key, "+")
 		e.Masters = []Master{m}

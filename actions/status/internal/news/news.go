@@ -22,7 +22,7 @@ type Topic struct {
 	Key   string // It stays the same while the problem lasts.
 	About string // It is the kind of message, such as notify.Due.
 
-	formerKeys []string // Releases up to 0.8.0 have recorded the problem under one of these.
+	formerKeys []string // Releases up to 0.9.0 have recorded the problem under one of these.
 }
 
 // OfFindings returns a topic for each subject of each finding on a host. So one more node with a problem is news, and
@@ -46,13 +46,22 @@ func OfFindings(host string, findings []engine.Finding, about string) (topics []
 	return topics
 }
 
-// OfFaults returns a topic for each fault of the monitoring.
+// OfFaults returns a topic for each fault of the monitoring. A fault is stored as "WHAT HAS FAILED: ERROR". Only the
+// first part identifies it, because the error may be different each night.
 func OfFaults(faults []string, about string) (topics []Topic) {
 	for i, fault := range faults {
-		topics = append(topics, Topic{fmt.Sprintf("fault #%d", i+1), about, []string{withoutNumbers(fault)}})
+		subject, _, _ := strings.Cut(strings.TrimPrefix(fault, channelPrefix), ": ")
+		formerKeys := []string{fmt.Sprintf("fault #%d", i+1), withoutNumbers(fault)}
+		topics = append(topics, Topic{"fault of " + subject, about, formerKeys})
 	}
 	return topics
 }
+
+// channelPrefix comes before the name of a channel in a stored fault.
+const channelPrefix = "cannot notify: "
+
+// IsOfChannel reports whether a fault is that a notification could not be sent.
+func IsOfChannel(fault string) bool { return strings.HasPrefix(fault, channelPrefix) }
 
 // KindOf returns what stays the same about a finding from one check to the next: its code, its file or component, and
 // its fix. Its description does not, because that often says how long something has lasted.

@@ -1,0 +1,184 @@
+package status
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"certbook/actions"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// goal is what the user has begun and not finished. It knows nothing of the state of the cluster; recommend.go adds that.
+type goal struct {
+	operation history.Operation
+
+	finish  advice.Advice // It completes the work. It is zero if the error itself says what to do.
+	instead advice.Advice // It is the one alternative, and may be zero.
+
+	needsFix   bool // The command would fail again unless somebody removes the cause first.
+	goesBack   bool // The user is undoing a run, or backing out of a rotation.
+	hookFailed bool // A step of the user's overlay has failed, and no built-in one.
+}
+
+// goalOf returns the goal of a run or a plan that has just ended without success. Its error may know more than its log.
+func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope advice.Scope) goal {
+	run := &history.Run{ID: rep.Run.ID, Origin: origin, Outcome: rep.Outcome, Finished: rep.Run.Started}
+	if i := slices.IndexFunc(runs, func(r *history.Run) bool { return r.ID == run.ID }); i >= 0 {
+		run = runs[i]
+	}
+	operation := runs.Operation(run)
+	g := Stopped{Operation: operation, Halfway: operation.Unfinished()}.goal(scope)
+	g.needsFix = g.needsFix || rep.Outcome == engine.OutcomeUnchanged
+	_, failed := failedStepIn(rep)
+	g.hookFailed = failed != nil && failed.FromOverlay
+
+	isNewRun := origin.Resumes == "" && origin.Undoes == ""
+	leavesNothing := rep.Outcome == engine.OutcomeUnchanged || rep.Outcome == engine.OutcomeReverted
+	isLockedOut := engine.IsLocked(rep.Err) || errors.As(rep.Err, new(*engine.AbandonedError))
+	gateRefused := failed != nil && actions.RoleOf(failed.Action) == engine.RoleGuardsHealth
+	var mistake interface{ NeedsEdit() }
+	switch wayOut := wayOutOf(rep.Err); {
+	case errors.As(rep.Err, new(*engine.ObsoleteError)), leavesNothing && (rep.AttentionOnly || isLockedOut):
+		g.finish, g.instead = advice.Advice{}, advice.Advice{}
+	case rep.NeedsAnswer():
+		g.finish = advice.Advice{}
+	case origin.Repair.HasCommand():
+	case origin.Undoes != "" && len(doneFlags(rep)) > 0:
+		g.finish.Flags = advice.Join(append(g.finish.Flags.List(), doneFlags(rep)...)...)
+		g.finish.Text, g.needsFix = display.Message("undo by hand what the rollback cannot undo, then say so"), false
+	case origin.Undoes != "" && wayOut.Set != "":
+		g.finish.Set, g.finish.Text, g.needsFix = wayOut.Set, wayOut.Text, false
+	case origin.Invocation.Playbook == rollbackPlaybook && gateRefused:
+		g.instead = g.finish.After(display.Message("or, if the run that you are rolling back has broken the cluster"))
+		g.instead.Set = "health_gate=false"
+	case origin.Undoes == "" && errors.As(rep.Err, &mistake):
+		g.finish = again(origin.Invocation, scope).After(display.Message("correct that step in its file, and start a new run"))
+		g.needsFix = false
+	case isNewRun && leavesNothing && wayOut.Text != "":
+		g.finish, g.needsFix = again(origin.Invocation, scope, wayOut.Set.List()...).After(wayOut.Text), false
+	}
+	g.finish.BreakLock = g.finish.BreakLock || origin.BreakLock && g.finish.Verb == advice.VerbRun
+	if g.instead.Command() == g.finish.Command() {
+		g.instead = advice.Advice{}
+	}
+	return g
+}
+
+// goal returns the goal of an operation, as far as its logs tell.
+func (s Stopped) goal(scope advice.Scope) goal {
+	last := s.Last()
+	in := last.Origin.Invocation
+	g := goal{operation: s.Operation, finish: s.Finish(scope), needsFix: s.hasFailed()}
+	g.goesBack = g.finish.Verb == advice.VerbRollback || slices.Contains(in.Set, "stage=back")
+	leavesNothing := !s.Halfway && (last.Outcome == engine.OutcomeUnchanged || last.Outcome == engine.OutcomeReverted)
+	switch {
+	case g.finish.Verb == advice.VerbRepair:
+		g.finish.Text = display.Message("finish the repair")
+	case g.finish.Verb == advice.VerbRollback:
+		g.finish.Text = display.Message("finish the rollback")
+		if last.Resumable() {
+			g.instead = scope.Complete(advice.Resume(last.ID)).After(display.Message("or go forward again"))
+		}
+	case leavesNothing:
+		g.finish = again(in, scope).After(display.Message("try again"))
+	case g.finish.HasCommand():
+		g.finish.Text = display.Message("finish the run")
+		g.instead = s.alternativeToResume(scope)
+	default:
+		g.finish, g.instead, g.needsFix = s.newRun(scope), s.Undo(scope), false
+	}
+	return g
+}
+
+// alternativeToResume returns the rollback of the operation if that has something to restore.
+func (s Stopped) alternativeToResume(scope advice.Scope) advice.Advice {
+	in := s.Last().Origin.Invocation
+	isOwnPlaybook := strings.ContainsAny(in.Playbook, "/.")
+	hasReplaced := slices.ContainsFunc(s.Attempts, (*history.Run).HasReplaced)
+	switch {
+	case hasReplaced:
+		return s.Undo(scope)
+	case isOwnPlaybook && s.hasFailed():
+		return again(in, scope).After(display.Message("or, if you have to edit the playbook, start a new run"))
+	}
+	return advice.Advice{}
+}
+
+// newRun returns the run that takes the place of an operation which cannot be resumed.
+func (s Stopped) newRun(scope advice.Scope) advice.Advice {
+	in := s.Last().Origin.Invocation
+	run := again(in, scope).After(display.Message("it cannot be resumed, so start a new run"))
+	if file := s.editedDocument(); file != "" {
+		run.Text = display.Message("it cannot be resumed, because %s was edited; restore that file, or start a new run", file)
+	}
+	run.BreakLock = true
+	return run
+}
+
+// again returns the command that starts a run once more, with some more variables.
+func again(in *engine.Invocation, scope advice.Scope, set ...string) advice.Advice {
+	run := advice.Run(in.Playbook, set...)
+	inherited := scope.SettingsFor(run).Set
+	for _, assignment := range in.Set { // Another try also needs what other advice does not inherit, such as force.
+		name, _, _ := strings.Cut(assignment, "=")
+		if !slices.Contains(inherited, assignment) && run.Variable(name) == "" {
+			scrubbed, _ := schema.Scrub("", assignment)
+			set = append(set, scrubbed)
+		}
+	}
+	run.Set, run.Limit = advice.Join(set...), in.Limit
+	scope.Without = ""
+	return scope.Complete(run)
+}
+
+// wayOutOf returns what an error says about another try, or the zero value.
+func wayOutOf(err error) advice.Advice {
+	var known interface{ WayOut() advice.Advice }
+	if errors.As(err, &known) {
+		return known.WayOut()
+	}
+	return advice.Advice{}
+}
+
+// doneFlags returns --done for each step that a rollback has left, because it has no undo.
+func doneFlags(rep *engine.Report) (flags []string) {
+	for _, name := range rep.Order {
+		flags = append(flags, wayOutOf(rep.Hosts[name].Err).Flags.List()...)
+	}
+	return flags
+}
+
+// isReachedBy reports whether a step of a route does what the user has begun.
+func (g goal) isReachedBy(step advice.Step) bool {
+	in, advised := g.operation.Last().Origin.Invocation, step.Advice
+	if advised.Run != "" {
+		return g.operation.Owns(advised.Run) || advised.Run == g.finish.Run
+	}
+	if advised.Verb == advice.VerbRepair {
+		return advised.Set == ""
+	}
+	isNew := func(assignment string) bool { return !slices.Contains(in.Set, assignment) }
+	isSameRun := advised.Limit == in.Limit && !slices.ContainsFunc(advised.Set.List(), isNew)
+	return advised.Runs(in.Playbook) && (isSameRun || step.Kind == advice.KindRoutine)
+}
+
+// isPartOfRepair reports whether nothing of the goal is left once the cluster is repaired.
+func (g goal) isPartOfRepair() bool {
+	origin := g.operation.Last().Origin
+	isRenewal := slices.Contains([]string{advice.Renew, advice.Recover}, origin.Invocation.Playbook)
+	return origin.Repair.HasCommand() || isRenewal && g.finish.Set == ""
+}
+
+// isPartOf reports whether the goal is only another try at an earlier operation, which can still be resumed.
+func (g goal) isPartOf(earlier Stopped) bool {
+	in, old := g.operation.Last().Origin.Invocation, earlier.Last().Origin.Invocation
+	addsTo := func(list, more []string) bool { return len(union(list, more...)) > len(list) }
+	hasNewSettings := addsTo(old.Overlays, in.Overlays) || addsTo(old.Vars, in.Vars) || addsTo(old.Set, in.Set)
+	isSameWork := g.needsFix && g.finish.Runs(old.Playbook) && in.Limit == old.Limit && !hasNewSettings
+	return isSameWork && earlier.Halfway && earlier.Finish(advice.Scope{}).Verb == advice.VerbResume
+}

@@ -1,0 +1,177 @@
+package status
+
+import (
+	"slices"
+
+	"certbook/actions/certs/overview"
+	"certbook/actions/internal/model/diagnosis"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// recommendation is the advice with which a run has ended. The status repeats it until something newer is known.
+type recommendation struct {
+	Run   string          `json:"run"`
+	Steps []advice.Advice `json:"steps,omitempty"`
+
+	IsForCluster bool `json:"for_cluster,omitempty"` // It allows for the state of the cluster, and for its other runs.
+}
+
+// Recommend returns what to do after a run or a plan that has not succeeded, and keeps that for the status and the
+// notification. There are at most two steps. The run is among runs, with its outcome, unless it has no log.
+func (c *Cluster) Recommend(rep *engine.Report, origin engine.Origin, runs history.Runs, scope advice.Scope) []advice.Advice {
+	g := goalOf(rep, origin, runs, scope)
+	var before []advice.Step
+	if c.visit.hasCheck {
+		if earlier, found := LastStopped(runs, c.wasReachedBy); found && g.isPartOf(earlier) {
+			g = earlier.loggedGoal(scope)
+			g.needsFix = true
+		}
+		before = c.stepsBefore(g, Circumstances(runs, c.wasReachedBy, scope))
+	}
+	steps := c.choose(g, before, scope)
+	c.memory.Recommended, c.Next = recommendation{rep.Run.ID, steps, c.visit.hasCheck}, sentences(steps)
+	return steps
+}
+
+// choose is the one function that decides what to recommend. It returns the command that finishes the goal, and one
+// alternative. If something has to be done before that command, that takes the place of the alternative.
+func (c Cluster) choose(g goal, before []advice.Step, scope advice.Scope) []advice.Advice {
+	repair := scope.Complete(advice.Advice{Verb: advice.VerbRepair}).After(display.Message("repair the cluster"))
+	if g.finish.Verb == advice.VerbRepair {
+		repair = g.finish
+	}
+	needsRepair := slices.ContainsFunc(before, isRepair)
+	if g.goesBack { // Each command of a route leads forward.
+		before = slices.DeleteFunc(slices.Clone(before), func(s advice.Step) bool { return s.Advice.HasCommand() })
+		if needsRepair && g.instead.Set == "" {
+			g.instead = repair.After(display.Message("or stop going back, and repair the cluster"))
+		}
+		needsRepair = false
+	}
+	command := g.finish
+	if needsRepair {
+		command = repair
+	}
+	if reach := c.reachHosts(g, command); reach != "" {
+		if lost := c.unreachable(); command.Verb == advice.VerbResume && g.isPartOfRepair() && len(lost) == 1 {
+			repair.Limit = advice.Without(lost...)
+			return []advice.Advice{
+				command.After(display.Message("start %s, then %s", lost[0], command.Text)),
+				repair.After(display.Message("or, if %s no longer exists, go on without it", lost[0])),
+			}
+		}
+		return append([]advice.Advice{advice.Manual(reach)}, then(command)...)
+	}
+
+	switch {
+	case len(before) == 0 && g.needsFix && g.finish.HasCommand():
+		return withoutZero(g.finish.After(display.Message("fix the problem, then %s", g.finish.Text)), g.instead)
+	case len(before) == 0:
+		return withoutZero(g.finish, g.instead)
+	case !isRepair(before[0]):
+		return inOrder(before[0].Worded(), command)
+	case !g.isPartOfRepair():
+		return inOrder(repair, g.finish)
+	}
+	step := before[0].Worded()
+	return []advice.Advice{repair, step.After(display.Message("or instead, %s", step.Text))}
+}
+
+// isRepair reports whether a step is a run for something that has stopped working.
+func isRepair(s advice.Step) bool {
+	return s.Kind == advice.KindRepair && s.Advice.Verb == advice.VerbRun
+}
+
+// inOrder returns two steps of which the first has to be done before the second. The second may be zero.
+func inOrder(first, second advice.Advice) []advice.Advice {
+	return append([]advice.Advice{first.After(display.Message("first, %s", first.Text))}, then(second)...)
+}
+
+// then returns a step as one that follows another, or nothing if it is zero.
+func then(step advice.Advice) []advice.Advice {
+	if step.IsZero() {
+		return nil
+	}
+	return []advice.Advice{step.After(display.Message("then %s", step.Text))}
+}
+
+func withoutZero(steps ...advice.Advice) []advice.Advice {
+	return slices.DeleteFunc(steps, advice.Advice.IsZero)
+}
+
+func sentences(steps []advice.Advice) (lines []string) {
+	for _, step := range steps {
+		lines = append(lines, step.String())
+	}
+	return lines
+}
+
+// stepsBefore returns those steps towards a healthy cluster that come before a goal. What is only due never does.
+func (c Cluster) stepsBefore(g goal, circumstances diagnosis.Circumstances) []advice.Step {
+	if circumstances.Stopped != nil {
+		stopped := *circumstances.Stopped
+		stopped.Obstacle = advice.Advice{} // It only repeats the error.
+		if last := g.operation.Last(); g.operation.Owns(stopped.Run) || stopped.Playbook == last.Origin.Playbook {
+			stopped.Finish = advice.Resume(last.ID) // This marks the place of the goal in the route.
+		}
+		circumstances.Stopped = &stopped
+	}
+	found := c.overview().Diagnosed(circumstances)
+	route := found.Route()
+	end := slices.IndexFunc(route, g.isReachedBy)
+	if end < 0 { // What only a person can do after the last command has nothing to do with the failure.
+		end = len(route)
+		for end > 0 && !route[end-1].Advice.HasCommand() && route[end-1].Advice != found.FirstStep() {
+			end--
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(route[:end]), func(s advice.Step) bool {
+		isDecision := s.Kind == advice.KindPerson && s.Advice.HasCommand() // An example is the next stage of a rotation.
+		isInError := g.finish.IsZero() && s.Advice.Run != ""               // The error about a lock names the run that holds it.
+		return s.Kind == advice.KindRoutine || isDecision && g.hookFailed || isInError
+	})
+}
+
+// reachHosts says what to do about hosts that cannot be reached while others can, before a command can work. It
+// returns "" if there are none.
+func (c Cluster) reachHosts(g goal, command advice.Advice) string {
+	var names []string
+	masters, lostMasters := 0, 0
+	for _, h := range c.Hosts {
+		switch {
+		case h.Unreachable:
+			names = append(names, h.Host)
+			masters++
+			lostMasters++
+		case slices.Contains(c.visit.unreachable, h.Host):
+			names = append(names, h.Host)
+		case !isWorker(h):
+			masters++
+		}
+	}
+	if len(names) == 0 || len(names) == len(c.Hosts) {
+		return ""
+	}
+	start := display.Message("start %s, which cannot be reached", display.Names(names, most))
+	isRotation := slices.Contains([]string{advice.RotateCA, advice.RotateSAKey}, g.operation.Last().Origin.Playbook)
+	if command.Verb == advice.VerbResume || isRotation { // These cannot leave out a host.
+		return start
+	}
+	text, quorum := advice.Reach(names...).String(), masters/2+1
+	needsEtcd := command.Verb == advice.VerbRepair || command.Runs(advice.Renew, advice.Recover)
+	switch {
+	case lostMasters == 0 || !needsEtcd:
+		return text
+	case masters-lostMasters < quorum:
+		return text + "; " + display.Message("but etcd needs %d of these %d masters for a quorum: with fewer, new certificates "+
+			"cannot restore the cluster; restore a snapshot ('etcdutl snapshot restore') or start one member with "+
+			"--force-new-cluster, neither of which Certbook does", quorum, masters)
+	}
+	return text + "; " + display.Message("it counts towards etcd's quorum until you remove it ('etcdctl member remove')")
+}
+
+// isWorker reports whether a host was read, and has no CAs of a control plane.
+func isWorker(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.CAs == "" }

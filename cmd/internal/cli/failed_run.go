@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/playbooks/launch"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// shownAfterRun returns the report of a run as it is printed. A failure ends with its error and one next step, so the
+// findings leave out what only repeats those, or offers other commands.
+func (r result) shownAfterRun() *engine.Report {
+	if len(r.Next) == 0 || r.Outcome == launch.Waiting {
+		return r.Report
+	}
+	shown := withoutFindings(r.Report)
+	for name, h := range r.Report.Hosts {
+		for _, f := range h.Findings {
+			isFirstStep := len(r.Report.Route) > 0 && f.Cure == r.Report.Route[0].Advice.String()
+			if f.OnlyDue && !f.Warning || isFirstStep && h.Err != nil {
+				continue
+			}
+			if isFirstStep || f.Waits || f.Advised().HasCommand() {
+				f.Cure = ""
+			}
+			shown.Hosts[name].Findings = append(shown.Hosts[name].Findings, f)
+		}
+	}
+	return shown
+}
+
+// leftovers says where a failed run has left files on the hosts that it could not restore.
+func (l job) leftovers(r result) (lines []string) {
+	if r.Outcome != launch.Manual {
+		return nil
+	}
+	id := r.Report.Run.ID
+	activity, err := history.Dir(l.runDir).Activity(id)
+	var replaced, parked []string
+	for _, name := range r.Report.Order {
+		mayHaveReplaced := err != nil || activity.Hosts[name].WroteFiles
+		if r.Report.Hosts[name].Outcome == engine.OutcomePartial && mayHaveReplaced {
+			replaced = append(replaced, name)
+		}
+		if hasParkedManifest(activity, name) {
+			parked = append(parked, name)
+		}
+	}
+	if len(replaced) > 0 {
+		lines = append(lines, display.Message("the original files are on %s in %s",
+			display.Names(replaced, 8), "/var/lib/certbook/replaced/"+id))
+	}
+	if len(parked) > 0 {
+		lines = append(lines, display.Message("a manifest that was moved away is on %s in %s",
+			display.Names(parked, 8), engine.ParkedDir+"/"+id))
+	}
+	return lines
+}
+
+// hasParkedManifest reports whether a run has moved a manifest away on a host, and not back.
+func hasParkedManifest(activity engine.Activity, host string) bool {
+	for _, command := range slices.Backward(activity.Commands) {
+		argv := advice.Words(command.Line).List()
+		if command.Host != host || len(argv) < 3 || argv[0] != "mv" {
+			continue
+		}
+		switch from, to := argv[len(argv)-2], argv[len(argv)-1]; {
+		case strings.Contains(to, engine.ParkedDir+"/"):
+			return !command.Failed // If it has moved the file all the same, a move back follows.
+		case strings.Contains(from, engine.ParkedDir+"/"):
+			return command.Failed
+		}
+	}
+	return false
+}

@@ -1,0 +1,103 @@
+package launch
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"certbook/actions/certs/overview"
+	"certbook/actions/status"
+	"certbook/engine"
+	"certbook/playbooks/internal/nextstep"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// checkAfterRunTimeout ends the check if the run has failed because a host hangs.
+const checkAfterRunTimeout = 40 * time.Second
+
+// checkAfterRun checks the cluster if a run or a plan does not know its state, and returns the report or nil.
+func (j *Job) checkAfterRun(ctx context.Context, r *Result, m mode, ctl Control) *engine.Report {
+	if !j.needsCheck(r, m) {
+		return nil
+	}
+	ctx, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	go func() { // The first Ctrl-C is enough, because a check changes nothing.
+		select {
+		case <-ctl.Stop:
+			interrupt()
+		case <-ctx.Done():
+		}
+	}()
+	limited, cancel := context.WithTimeout(ctx, checkAfterRunTimeout)
+	defer cancel()
+
+	o := j.options(m)
+	o.Limit = j.Scope().Without // The masters that the run has left out may be the reason.
+	check, err := j.loadAdvised(limited, advice.Check(), o)
+	if err != nil {
+		return nil
+	}
+	look := mode{dryRun: true, unattended: m.unattended, follows: r.Report}
+	hasWorkers := ctl.Workers || slices.ContainsFunc(j.Workers(), func(name string) bool { return r.Report.Hosts[name] != nil })
+	checked, err := check.check(limited, look, Control{Workers: hasWorkers})
+	if err != nil || ctx.Err() != nil {
+		return nil
+	}
+	for _, h := range overview.New(checked.Report, time.Now()).Hosts {
+		if host := checked.Report.Hosts[h.Host]; h.Expiry == nil && host.Err == nil {
+			host.Err = display.Errorf("the check has not ended within %s", display.Duration(checkAfterRunTimeout))
+		}
+	}
+	return checked.Report
+}
+
+// needsCheck reports whether a run has failed on a cluster, or has to write the metrics of certificates that it has not read.
+func (j *Job) needsCheck(r *Result, m mode) bool {
+	if j.isCheck() || r.Outcome == Interrupted || r.Outcome == Busy {
+		return false
+	}
+	failure := nextstep.Failure{Playbook: cmp.Or(j.BasedOn(), r.Origin.Playbook), Report: r.Report, Waits: r.Outcome == Waiting}
+	if r.Err != nil && failure.NeedsCheck() {
+		return true
+	}
+	isLastResult := !m.dryRun || m.unattended && r.Outcome != Due
+	writesMetrics := j.cluster.opt.Metrics != "" && isLastResult && !j.skipsStatus
+	return writesMetrics && j.lacksKnownMaster(r)
+}
+
+// lacksKnownMaster reports whether the status has the certificates of a master that a run has not read.
+func (j *Job) lacksKnownMaster(r *Result) bool {
+	in := j.origin.Invocation
+	var read []overview.HostCheck
+	if r.Origin.Resumes == "" && (r.Err == nil || r.Outcome == Waiting) { // What an earlier attempt has read may be days old.
+		read = status.Of(r.Report, in, time.Now()).Hosts
+	}
+	isUnread := func(known overview.HostCheck) bool {
+		isSame := func(h overview.HostCheck) bool { return h.Host == known.Host && h.Expiry != nil }
+		isMaster := known.Expiry != nil && known.Expiry.CAs != ""
+		return isMaster && !slices.ContainsFunc(read, isSame) && !slices.Contains(j.docs.ExcludedByName(), known.Host)
+	}
+	stored, _ := status.In(j.cluster.opt.RunDir).All() // 'certbook status' names the files that cannot be read.
+	return slices.ContainsFunc(stored, func(c status.Cluster) bool {
+		return c.Inventory == in.Inventory && c.Root == in.Root && slices.ContainsFunc(c.Hosts, isUnread)
+	})
+}
+
+type dialFunc func(context.Context, string) (engine.Machine, error)
+
+// skippingUnreachable does not connect to the hosts that a run could not reach. That would take as long again, and a
+// second wrong password may lock the account. The run may be nil.
+func skippingUnreachable(run *engine.Report, dial dialFunc) dialFunc {
+	if run == nil {
+		return dial
+	}
+	return func(ctx context.Context, name string) (engine.Machine, error) {
+		if h := run.Hosts[name]; h != nil && h.Unreachable && h.Err != nil {
+			return nil, h.Err
+		}
+		return dial(ctx, name)
+	}
+}
