@@ -110,6 +110,13 @@ func TestLinks(t *testing.T) {
 	require.Equal(t, []string{"what-it-does-not-do", "a-b_c", "x-y"}, places("# What it does *not* do?\n```\n# no\n```\n## `a b_c`\n<a id=\"x-y\"></a>"))
 }
 
+// TestPrintedLinks checks that the links which releases have printed still work.
+func TestPrintedLinks(t *testing.T) {
+	pages := markdown(t)
+	require.Contains(t, places(pages["docs/reference/language.md"]), "commands-in-the-sandbox")
+	require.Contains(t, places(pages["docs/reference/overlays.md"]), "what-a-step-may-read")
+}
+
 // TestNoHeadingIsRepeated notices a section that a page has twice, as after a merge.
 func TestNoHeadingIsRepeated(t *testing.T) {
 	for page, text := range markdown(t) {

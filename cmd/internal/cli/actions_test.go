@@ -40,9 +40,6 @@ func actionsPage() string {
 	page.WriteString("- [Private steps of the shipped playbooks](#private-steps)\n")
 	described := map[reflect.Type]string{}
 	for _, group := range buildingBlocks {
-		if anchor, wasRenamed := formerAnchors[group.title]; wasRenamed {
-			fmt.Fprintf(&page, "\n<a id=%q></a>\n", anchor)
-		}
 		fmt.Fprintf(&page, "\n## %s\n", group.title)
 		for _, name := range group.names {
 			spec := registry[name]
@@ -56,9 +53,6 @@ func actionsPage() string {
 	fmt.Fprintf(&page, "`%s`\n", strings.Join(private.names, "`, `"))
 	return page.String()
 }
-
-// formerAnchors keep links to renamed groups working.
-var formerAnchors = map[string]string{"Locks, health and verification": "locks-health-and-proofs"}
 
 // groupsInFull have the actions whose rules no other page explains.
 var groupsInFull = []string{"Commands, files and requests", "Conditions and waits"}
@@ -82,7 +76,7 @@ Every action has the outputs ` + "`changed`, `skipped`, `failed` and `reverted`"
 ` + "`" + strings.Join(engine.Statuses, "`, `") + "`. Expressions read them as `steps.ID.NAME`" + `. Unless an action says otherwise,
 it leaves nothing for a rollback to undo.
 
-The seven basic actions are the steps of a manual renewal. The [README](../../README.md#a-playbook-of-your-own) has a playbook that uses them.
+The seven basic actions are the steps of a manual renewal. The [README](../../README.md#a-playbook-and-an-overlay) has a playbook that uses them.
 
 `
 }
