@@ -25,7 +25,7 @@ func TestOwnPlaybookWithoutQuorum(t *testing.T) {
 		code, stdout, stderr := clitest.Certbook(t, args...)
 		return code, stdout + stderr
 	}
-	_, readme, _ := strings.Cut(nodetest.Text(t, "../../../README.md"), "```yaml\n")
+	_, readme, _ := strings.Cut(nodetest.Text(t, "../../../README.md"), "# mine.yaml\n")
 	readme, _, _ = strings.Cut(readme, "```")
 	const lost = "etcd cannot get a quorum, because its certificates have expired on m2, m3"
 

@@ -76,7 +76,7 @@ Every action has the outputs ` + "`changed`, `skipped`, `failed` and `reverted`"
 ` + "`" + strings.Join(engine.Statuses, "`, `") + "`. Expressions read them as `steps.ID.NAME`" + `. Unless an action says otherwise,
 it leaves nothing for a rollback to undo.
 
-The seven basic actions are the steps of a manual renewal. The [README](../../README.md#a-playbook-and-an-overlay) has a playbook that uses them.
+The seven basic actions are the steps of a manual renewal. The [README](../../README.md#write-your-own-playbook) has a playbook that uses them.
 
 `
 }
