@@ -28,7 +28,9 @@ func TestRepairCodesOfFindings(t *testing.T) {
 		return all
 	}
 	eachReleaseSince(t, "0.5.0", func(u *upgrade) {
-		u.keeps("the codes of findings", codes(u.old), codes(u.now))
+		old := codes(u.old)
+		delete(old, "cannot-load") // Releases after 0.5.0 still listed this code, but never reported it.
+		u.keeps("the codes of findings", old, codes(u.now))
 	})
 }
 
