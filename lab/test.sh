@@ -64,7 +64,7 @@ run_quick() {
 		return
 	fi
 	go_test -p 4 -race -skip "$limits" $(go list ./... | grep -Ev '/cmd/(acceptance/|internal/cli$)')
-	go_test -run "$limits" $(grep -rlE '^func Test(.*AreBounded|EveryDamage)\(' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
+	go_test -run "$limits" $(grep -rlE '^func Test.*AreBounded\(' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 	go_test -p 4 ./cmd/acceptance/... ./cmd/internal/cli
 }
 

@@ -115,7 +115,11 @@ func (c workerCluster) requireWorks(t *testing.T) {
 
 func TestRestoreWorkerMendsRandomDamage(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(12) {
+	restoreRandomDamage(t, 2)
+}
+
+func restoreRandomDamage(t *testing.T, seeds uint64) {
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r, c := rand.New(rand.NewPCG(seed, 0)), newWorkerCluster(t)

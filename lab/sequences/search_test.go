@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && full
 
 // The sandbox makes thousands of handshakes, which need no protection against quantum computers.
 //go:debug tlsmlkem=0

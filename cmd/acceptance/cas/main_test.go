@@ -1,3 +1,5 @@
+//go:build full
+
 // Package cas_test restores, extends and rotates CAs and the key of service accounts.
 package cas_test
 

@@ -43,3 +43,8 @@ func (w writer) pairsInEveryState(t *testing.T) (cases []testCase) {
 	}
 	return cases
 }
+
+func TestContract(t *testing.T) {
+	t.Parallel()
+	runWrittenCases(t, false)
+}

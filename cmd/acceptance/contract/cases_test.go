@@ -23,7 +23,7 @@ import (
 // TLS_SERVER and CLOSED_PORT stand for addresses on the loopback interface.
 type testCase struct {
 	Name    string
-	Full    bool // The case needs root or is slow, so it only runs with the build tag full.
+	Full    bool // The case needs root or is slow, so it runs in TestContractAsRoot instead of TestContract.
 	Running bool // The components of the sandbox run.
 
 	Given   string    // a script that prepares the host
@@ -68,11 +68,6 @@ func readYAML[T any](t *testing.T, name string) (list []T) {
 	decoder.KnownFields(true)
 	require.NoError(t, decoder.Decode(&list), name)
 	return list
-}
-
-func TestContract(t *testing.T) {
-	t.Parallel()
-	runWrittenCases(t, false)
 }
 
 func runWrittenCases(t *testing.T, full bool) {

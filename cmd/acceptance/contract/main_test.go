@@ -4,7 +4,7 @@
 // run again and rolled back with the program, on a sandbox of its own, and must keep the rules in rules_test.go.
 // To run one:
 //
-//	go test -run 'TestContract/copy-file/a_pattern' ./cmd/acceptance/contract
+//	go test -tags full -run 'TestContract/copy-file/a_pattern' ./cmd/acceptance/contract
 package contract_test
 
 import (

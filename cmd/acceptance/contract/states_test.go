@@ -1,3 +1,5 @@
+//go:build full
+
 package contract_test
 
 import (
@@ -97,7 +99,7 @@ func (w writer) caseFor(t *testing.T, st state, options ...string) testCase {
 	return c
 }
 
-// TestEveryState gives the states their options in turn. The full tests try all pairs in each.
+// TestEveryState gives the states their options in turn. TestEveryPairInEveryState tries all pairs in each.
 func TestEveryState(t *testing.T) {
 	t.Parallel()
 	for i, w := range writers {

@@ -1,3 +1,5 @@
+//go:build full
+
 package slips_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build full
+
 // Package slips_test makes one typing mistake at a time in the documents of the manual and in the examples. Each must
 // be refused, get a warning, or leave the plan as it is, unless no program could tell it from what somebody means.
 // It only uses what release 0.8.0 has too, so a copy of this directory can count the slips there.
