@@ -83,7 +83,7 @@ func tryDamage(t *testing.T, r *rand.Rand) (ending string) {
 	drawn := drawRound(r)
 	drawn.arrange(t, p)
 
-	repair, ending := p.types(t, p.repair), "mended by one repair"
+	repair, ending := p.types(t, p.repair), "fixed by one repair"
 	if repair.code != 0 && drawn.moveLinksAway(t, repair) {
 		repair, ending = p.types(t, p.repair), "mended after links were moved away as advised"
 	}
