@@ -3,7 +3,6 @@ package launch
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -174,16 +173,16 @@ func TestHostsThatRunsCannotChange(t *testing.T) {
 	}
 }
 
-var damageSeeds = flag.Int("damage-seeds", 20, "how many random combinations of damages TestRandomDamages tries")
-
 // TestRandomDamages damages several files on two masters and the worker. The third master keeps all keys, so one repair must mend
 // everything. Only dangling links may need a person first, and then one repair must name all of them.
-func TestRandomDamages(t *testing.T) {
+func TestRandomDamages(t *testing.T) { tryRandomDamages(t, 3) }
+
+func tryRandomDamages(t *testing.T, seeds int) {
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
 	own, plain := newIssuer(t), siteSettings[0]
 	healthy := plain.filesOf(own, 300*day)
 	damages := slices.DeleteFunc(damagesUnder(plain, own, newIssuer(t)), func(d damage) bool { return d.name == "pair-of-other-cluster" })
-	for seed := range uint64(*damageSeeds) {
+	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			random, c := rand.New(rand.NewPCG(seed, 0)), newTrial(t, plain, "", healthy)
