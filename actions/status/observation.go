@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions"
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/status/internal/identity"
@@ -189,11 +190,9 @@ func (c *Cluster) addChanges(rep *engine.Report, in *engine.Invocation) {
 				continue
 			}
 			c.Run.Changed, c.visit.changed = true, union(c.visit.changed, name)
-			for _, change := range s.Done {
-				if change.After["not_after"] != "" {
-					c.Run.Renewed++
-					hasCertificates, c.visit.renewed = true, union(c.visit.renewed, name)
-				}
+			if count := renewedBy(s); count > 0 {
+				c.Run.Renewed += count
+				hasCertificates, c.visit.renewed = true, union(c.visit.renewed, name)
 			}
 		}
 		if rep.Hosts[host].Outdated {
@@ -203,6 +202,20 @@ func (c *Cluster) addChanges(rep *engine.Report, in *engine.Invocation) {
 			}
 		}
 	}
+}
+
+// renewedBy counts the certificates that a step has renewed. If it was killed just before its end, a resumed run has found
+// its work done, and the log only has what it was about to do.
+func renewedBy(step *engine.StepReport) (count int) {
+	if len(step.Done) == 0 && actions.RoleOf(step.Action) == engine.RoleRenewsDue {
+		return len(step.Changes)
+	}
+	for _, change := range step.Done {
+		if change.After["not_after"] != "" {
+			count++
+		}
+	}
+	return count
 }
 
 // addLeftOut adds the masters that a run has left out, if it has looked at certificates at all. leftOut may be nil.

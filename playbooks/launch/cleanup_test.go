@@ -102,7 +102,7 @@ func TestMissedCleanupHoldsUpNewRuns(t *testing.T) {
 	missed := job.missedCleanups()
 	require.Len(t, missed, 1, "another run that succeeds has not run the step")
 	_, err := job.Run(t.Context(), Control{})
-	require.ErrorContains(t, err, "run "+killed+" has left these steps at always_after_host undone on m1: uncordon")
+	require.ErrorContains(t, err, "run "+killed+": the cleanup hook uncordon did not finish on m1")
 	require.ErrorContains(t, err, "certbook resume "+killed+" --run-dir "+o.RunDir)
 	require.ErrorContains(t, err, "certbook rollback "+killed)
 	require.NoError(t, load("recover").cleanupRefusal(missed))

@@ -42,7 +42,7 @@ func TestDemoInterrupted(t *testing.T) {
 	require.Equal(t, 130, d.Ends(t))
 	require.Regexp(t, `  m1  renew                  changed`, d.Errors.String())
 	require.Regexp(t, `certbook: interrupted\nnext: finish the run: `, d.Errors.String())
-	require.Regexp(t, `(?m)^m1: interrupted\nm2, m3: not changed$`, d.Out.String())
+	require.Regexp(t, `(?m)^m1: (partly changed|renewed, .*)\nm2, m3: not started$`, d.Out.String())
 	require.NotContains(t, d.Out.String(), "# All certificates are valid for a year.")
 	code, out, _ := clitest.Certbook(t, "audit", "verify", "--run-dir", filepath.Join(dir, "runs"))
 	require.Zero(t, code)

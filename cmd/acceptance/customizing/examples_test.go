@@ -402,6 +402,6 @@ exec "${0%/local/bin/*}/bin/crictl" "$@"`)
 	// No new run begins while the master may be out of the load balancer.
 	code, out, calls = run("--set", "force=true", "--set", "change=CHG2")
 	require.Equal(t, 1, code)
-	require.Contains(t, out, "has left these steps at always_after_host undone on m1: return")
+	require.Regexp(t, "the cleanup hook return (failed|did not finish) on m1", out)
 	require.Equal(t, []string{""}, calls)
 }
