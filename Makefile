@@ -103,7 +103,7 @@ pictures: build ## record a run on the sandbox and take a screenshot of its repo
 security: ## run all known attacks, fuzz the parsers of documents, and check dependencies for vulnerabilities; SHORT=1 for the attacks only
 	@SHORT=$(SHORT) sh lab/security.sh
 
-lint: ## gofmt, go vet, golangci-lint, shellcheck, shipped playbooks, generated schemas, builds for other systems; SHORT=1 for the part that CI runs
+lint: ## gofmt, go vet, golangci-lint, shellcheck, built-in playbooks, generated schemas, builds for other systems; SHORT=1 for the part that CI runs
 	@sh lab/lint.sh
 
 lab-up: ## start a real cluster of three masters; as root on Debian

@@ -100,5 +100,5 @@ func TestPlaceUsedAsAStepSuggestsAt(t *testing.T) {
 	c := compiler(t, twoStages)
 	c.Overlays = []*schema.Overlay{overlay}
 	_, err = c.Compile()
-	require.ErrorContains(t, err, `that is a place, so insert steps there with "at: after_host"`)
+	require.ErrorContains(t, err, `that is a hook point, so insert steps there with "at: after_host"`)
 }

@@ -171,7 +171,7 @@ func TestGatherReadsExcludedHosts(t *testing.T) {
 		`gather("sen.have")`:  `no step "sen"; did you mean "seen"?`,
 		`gather("seen.hav")`:  `step "seen" has no output "hav"`,
 		`gather(steps.seen)`:  `gather needs a step and its output in quotes`,
-		`change.certificates`: `only steps at a place`,
+		`change.certificates`: `only hooks`,
 	} {
 		_, err := compiler(t, "plays: [{name: p, hosts: m1, steps: [{id: seen, action: look}, {id: a, action: look, when: 'len("+code+") > 0'}]}]").Compile()
 		require.ErrorContains(t, err, want)

@@ -16,7 +16,7 @@
 # use it unless you want exactly these steps.
 version: 1
 name: classic
-description: The classic procedure for renewing kubeadm certificates, with safety checks. Also called seed.
+description: The classic procedure for renewing kubeadm certificates, with safety checks. Its former name, seed, still works.
 
 include_vars: [vars/retention.yaml]
 
@@ -63,8 +63,8 @@ plays:
 
       - include: steps/require-same-cas.yaml
 
-  # Overlays insert steps at the places (docs/customizing.md). A play that has
-  # only a place is left out if none does.
+  # Each "place" is a hook point, where overlays add steps (docs/customizing.md).
+  # A play with only an unused hook point is left out.
   - name: before run
     hosts: masters
     on_failure: stop

@@ -85,8 +85,8 @@ plays:
         with: {extended: "${steps.chosen.cas}", update: "${vars.update_copies}"}
         on_error: warn
 
-  # Overlays insert steps at the places (docs/customizing.md). A play that has
-  # only a place is left out if none does.
+  # Each "place" is a hook point, where overlays add steps (docs/customizing.md).
+  # A play with only an unused hook point is left out.
   - name: before run
     hosts: [masters, etcd, workers]
     may_be_empty: true

@@ -84,8 +84,8 @@ plays:
           that: ${steps.etcd_hosts.have_same_cas && steps.master_hosts.have_same_cas}
           message: the etcd hosts, or the masters, do not all have the same CAs; 'certbook check -o json' shows the fingerprint (sha256) of each
 
-  # Overlays insert steps at the places (docs/customizing.md). A play that has
-  # only a place is left out if none does.
+  # Each "place" is a hook point, where overlays add steps (docs/customizing.md).
+  # A play with only an unused hook point is left out.
   - name: before run
     hosts: [etcd, masters]
     on_failure: stop

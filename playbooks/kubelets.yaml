@@ -56,8 +56,8 @@ plays:
         action: preflight
         with: {cluster: false, signer: certbook}
 
-  # Overlays insert steps at the places (docs/customizing.md). A play that has
-  # only a place is left out if none does.
+  # Each "place" is a hook point, where overlays add steps (docs/customizing.md).
+  # A play with only an unused hook point is left out.
   - name: before run
     hosts: [masters, workers]
     on_failure: stop

@@ -45,10 +45,10 @@ func Listed(name string) string {
 func Source(name string) (*schema.Source, error) {
 	data, err := files.ReadFile(Listed(name) + ".yaml")
 	if err != nil {
-		return nil, fmt.Errorf("no shipped playbook %q%s", name, schema.Suggest(name, Names()))
+		return nil, fmt.Errorf("no built-in playbook %q%s", name, schema.Suggest(name, Names()))
 	}
 	if data, err = expand(data); err != nil {
-		return nil, fmt.Errorf("shipped playbook %q: %w", name, err)
+		return nil, fmt.Errorf("built-in playbook %q: %w", name, err)
 	}
 	// Logs and status keep the name by which a run was started. With based_on, a copy of this text does what the
 	// shipped playbook does, even under another name.

@@ -64,8 +64,8 @@ plays:
     steps:
       - include: steps/request-external.yaml
 
-  # Overlays insert steps at the places (docs/customizing.md). A play that has
-  # only a place is left out if none does.
+  # Each "place" is a hook point, where overlays add steps (docs/customizing.md).
+  # A play with only an unused hook point is left out.
   #
   # In an emergency, the steps before the run and before a host are skipped: a
   # window, an approval or a drain would only keep the control plane down.

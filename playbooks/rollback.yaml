@@ -56,8 +56,8 @@ plays:
           resumes: ${vars.resumes[host.name] ?? {}}
           verify_only: true
 
-  # Overlays insert steps at the places (docs/customizing.md). A play that has
-  # only a place is left out if none does.
+  # Each "place" is a hook point, where overlays add steps (docs/customizing.md).
+  # A play with only an unused hook point is left out.
   #
   # Like a recovery, a rollback skips the steps before the run and before a host.
   - name: before run

@@ -113,8 +113,8 @@ plays:
           leave_out: ${vars.leave_out}
           ahead: true
 
-  # Overlays insert steps at the places (docs/customizing.md). A play that has
-  # only a place is left out if none does.
+  # Each "place" is a hook point, where overlays add steps (docs/customizing.md).
+  # A play with only an unused hook point is left out.
   - name: before run
     hosts: [masters, etcd, workers]
     may_be_empty: true

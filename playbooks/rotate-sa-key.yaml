@@ -62,8 +62,8 @@ plays:
         once: true
         with: {nodes: '${gather("machine.node")}', names: [sa]}
 
-  # Overlays insert steps at the places (docs/customizing.md). A play that has
-  # only a place is left out if none does.
+  # Each "place" is a hook point, where overlays add steps (docs/customizing.md).
+  # A play with only an unused hook point is left out.
   - name: before run
     hosts: masters
     on_failure: stop

@@ -63,8 +63,8 @@ plays:
         when: '"masters" in host.groups && not steps.etcd_certs.down'
         with: {running: '${vars.restart != "none"}', copies: "${len(steps.this_host.due) > 0}"}
 
-  # Overlays insert steps at the places (docs/customizing.md). A play that has
-  # only a place is left out if none does.
+  # Each "place" is a hook point, where overlays add steps (docs/customizing.md).
+  # A play with only an unused hook point is left out.
   - name: before run
     hosts: [masters, etcd]
     may_be_empty: true

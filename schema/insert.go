@@ -23,11 +23,11 @@ func (in Insertion) check(d *Decoder, item Value, plays, steps map[string]Pos) {
 		d.Add(item.Pos(), "insert: give one of at, before, after and finally")
 	}
 	if in.At != nil && !slices.Contains(PlaceNames(), in.At.Value) {
-		d.Add(in.At.Pos, "at: there is no place %q%s", in.At.Value, suggestOrList(in.At.Value, PlaceNames()))
+		d.Add(in.At.Pos, "at: unknown hook point %q%s", in.At.Value, suggestOrList(in.At.Value, PlaceNames()))
 	}
 	for _, step := range in.Steps {
 		if step.place != nil {
-			d.Add(step.place.Pos, "only a play can declare a place; to insert steps there, write {at: %s, steps: [...]}", step.place.Name)
+			d.Add(step.place.Pos, "only a play can declare a hook point; to insert steps there, write {at: %s, steps: [...]}", step.place.Name)
 		}
 	}
 	takePlaces(d, in.Plays)
@@ -37,7 +37,7 @@ func (in Insertion) check(d *Decoder, item Value, plays, steps map[string]Pos) {
 	case item.has("plays") && item.has("finally"):
 		d.Add(item.keyPos("plays"), "insert: finally of a play takes steps; to add a play, use before or after")
 	case item.has("plays") && item.has("at"):
-		d.Add(item.keyPos("plays"), "insert: a place takes steps; to add a play, use before or after")
+		d.Add(item.keyPos("plays"), "insert: a hook point takes steps; to add a play, use before or after")
 	}
 	checkPlays(d, in.Plays, plays)
 	checkSteps(d, in.steps(), steps)

@@ -271,7 +271,7 @@ func (p *Playbook) reportMissing(kind string, name Text, names []string, optiona
 	text := fmt.Sprintf("no %s %q in playbook %q", kind, name.Value, p.Name.Value)
 	hint := Suggest(name.Value, names)
 	if slices.Contains(PlaceNames(), name.Value) {
-		hint = fmt.Sprintf(`; that is a place, so insert steps there with "at: %s"`, name.Value)
+		hint = fmt.Sprintf(`; that is a hook point, so insert steps there with "at: %s"`, name.Value)
 	}
 	if !optional {
 		d.Add(name.Pos, "%s%s", text, hint)

@@ -314,7 +314,7 @@ func TestOverlayChangesItemsAndVariablesOfPlays(t *testing.T) {
 func TestHintsForStepsThatDoNotExist(t *testing.T) {
 	for text, want := range map[string]string{
 		"steps: [{id: mine, action: x}]":           "to add a step, write insert: [{before: STEP, steps: [...]}]",
-		"insert: [{after: after_host, steps: []}]": `that is a place, so insert steps there with "at: after_host"`,
+		"insert: [{after: after_host, steps: []}]": `that is a hook point, so insert steps there with "at: after_host"`,
 	} {
 		_, err := parseWhole(t).With(parseOverlay(t, text))
 		require.ErrorContains(t, err, want)

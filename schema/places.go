@@ -81,10 +81,10 @@ func (d *Decoder) decodePlace(item Value) Step {
 	place := &Place{Pos: item.Pos()}
 	d.Decode(item, place)
 	if len(place.Ignore) > 0 && place.Name != BeforeHost {
-		d.Add(item.keyPos("ignore"), "ignore: only the place before_host has this key")
+		d.Add(item.keyPos("ignore"), "ignore: only the hook point before_host has this key")
 	}
 	if len(place.With) > 0 && !place.Precedes() {
-		d.Add(item.keyPos("with"), "with: only the places before_run and before_host have this key; later places take their values from these")
+		d.Add(item.keyPos("with"), "with: only the hook points before_run and before_host have this key; later ones take their values from these")
 	}
 	return Step{place: place}
 }
@@ -96,12 +96,12 @@ func takePlaces(d *Decoder, plays []Play) {
 		inSteps, inFinally := play.Steps.takePlaces(), play.Finally.takePlaces()
 		for _, place := range inSteps {
 			if place.Name == AlwaysAfterHost {
-				d.Add(place.Pos, "the place always_after_host belongs into finally of its play")
+				d.Add(place.Pos, "the hook point always_after_host belongs into finally of its play")
 			}
 		}
 		for _, place := range inFinally {
 			if place.Name != AlwaysAfterHost {
-				d.Add(place.Pos, "the place %s belongs into the steps of a play, not into finally", place.Name)
+				d.Add(place.Pos, "the hook point %s belongs into the steps of a play, not into finally", place.Name)
 			}
 		}
 		play.Places = slices.Concat(inSteps, inFinally)
@@ -137,9 +137,9 @@ func (p *Play) checkPlaces(d *Decoder) {
 	for i, place := range p.Places {
 		switch {
 		case place.IsForWholeRun() && hasOtherItems:
-			d.Add(place.Pos, "the place %s needs a play of its own, with all hosts that the run may change", place.Name)
+			d.Add(place.Pos, "the hook point %s needs a play of its own, with all hosts that the run may change", place.Name)
 		case i > 0 && slices.Index(order, place.Name) <= slices.Index(order, p.Places[i-1].Name):
-			d.Add(place.Pos, "the place %s cannot come after %s in the same play", place.Name, p.Places[i-1].Name)
+			d.Add(place.Pos, "the hook point %s cannot come after %s in the same play", place.Name, p.Places[i-1].Name)
 		}
 	}
 }

@@ -17,8 +17,8 @@ func TestMisplacedPlaces(t *testing.T) {
 		"steps: [" + step + "], finally: [{place: after_host}]":   "not into finally",
 		"steps: [{place: before_run}, " + step + "]":              "needs a play of its own",
 		"steps: [{place: after_host}, {place: before_host}]":      "cannot come after after_host",
-		"steps: [{place: after_host, with: {stage: one}}]":        "only the places before_run and before_host",
-		"steps: [" + step + ", {place: after_host, ignore: [a]}]": "only the place before_host",
+		"steps: [{place: after_host, with: {stage: one}}]":        "only the hook points before_run and before_host",
+		"steps: [" + step + ", {place: after_host, ignore: [a]}]": "only the hook point before_host",
 	} {
 		text := "version: 1\nname: a\nplays: [{name: p, hosts: all, " + play + "}]\n"
 		_, err := schema.ParsePlaybook(&schema.Source{Name: "a.yaml", Data: []byte(text)})
@@ -79,8 +79,8 @@ func TestPlaceNeedsItsOwnPosition(t *testing.T) {
 }
 
 func TestOverlayCannotDeclarePlacesOrPutPlaysThere(t *testing.T) {
-	require.ErrorContains(t, overlay(source("version: 1\ninsert: [{after: a, steps: [{place: after_host}]}]\n")), "only a play can declare a place")
-	require.ErrorContains(t, overlay(source("version: 1\ninsert: [{at: after_run, plays: []}]\n")), "a place takes steps")
+	require.ErrorContains(t, overlay(source("version: 1\ninsert: [{after: a, steps: [{place: after_host}]}]\n")), "only a play can declare a hook point")
+	require.ErrorContains(t, overlay(source("version: 1\ninsert: [{at: after_run, plays: []}]\n")), "a hook point takes steps")
 }
 
 func TestStepsAtAPlaceAreKeptApart(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 type Playbook struct {
 	Version     int                 `yaml:"version" required:"true" doc:"the version of the language; 1"`
 	Name        Text                `yaml:"name" required:"true" doc:"the playbook's name"`
-	BasedOn     Text                `yaml:"based_on" examples:"[renew]" doc:"the shipped playbook that this was copied from; it then gets the steps that variables such as other_certificates add"`
+	BasedOn     Text                `yaml:"based_on" examples:"[renew]" doc:"the built-in playbook that this was copied from; it then gets the steps that variables such as other_certificates add"`
 	Description string              `yaml:"description" doc:"what it does"`
 	IncludeVars []Text              `yaml:"include_vars" examples:"[[vars/renewal.yaml]]" doc:"variable files in or below this file's directory; vars overrides them"`
 	Vars        map[string]Variable `yaml:"vars" examples:"[{renew_before: 30d, region: {type: text, about: where the cluster is}}]" doc:"the variables that it declares, each as its default value or as a mapping with default, type and about"`

@@ -25,7 +25,7 @@ func warnOfAggregatedAPIs(steps []*engine.StepReport) {
 	if !wasDue || isDue {
 		return
 	}
-	warning := display.Message("the in-memory certificate of kube-apiserver was due; restart aggregated API servers of the same age, such as metrics-server, yourself, as they have such a certificate too")
+	warning := display.Message("the in-memory certificate of kube-apiserver was due; also restart metrics-server and other aggregated API servers: their loopback certificates expire too")
 	if !slices.Contains(last.Warnings, warning) {
 		last.Warnings = append(slices.Clip(last.Warnings), warning)
 	}

@@ -30,7 +30,7 @@ type CheckExpiry struct {
 	Missing  string          `yaml:"missing" default:"generate" enum:"fail|skip|generate" doc:"as for renew-certs; with skip, a missing file is fine unless a component reads it"`
 	Keys     bool            `yaml:"keys" doc:"compare each certificate, and sa.pub, with its private key; implied by final"`
 
-	Others     othercerts.Others `yaml:"others" doc:"the certificates of your own services; shipped playbooks set it from other_certificates"`
+	Others     othercerts.Others `yaml:"others" doc:"the certificates of your own services; built-in playbooks set it from other_certificates"`
 	OnlyOthers bool              `yaml:"only_others" doc:"check only those, for hosts outside the cluster"`
 
 	// These fields are copied from the Controller.

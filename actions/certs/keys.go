@@ -20,7 +20,7 @@ func (a *CheckExpiry) keyFindings(ctx context.Context, p engine.Probe, host *rea
 		findings = append(findings, engine.Finding{
 			Code: codes.PartiallyExamined,
 			What: display.Message("the private keys were not checked: %v", cmp.Or(errors.Unwrap(host.publicKeysErr), host.publicKeysErr)),
-			Cure: display.Message("mend that, and check again"),
+			Cure: display.Message("fix that, and check again"),
 		})
 	}
 	if !a.Final {

@@ -64,7 +64,7 @@ func CompareMastersSpec() engine.Spec {
 		Outputs: comparison{},
 		Summary: "decide whether the control-plane nodes can be renewed one at a time",
 		Doc: `Does not access the host. A control-plane node that was not checked counts toward
-the size of the etcd cluster, but never as working. In the shipped playbooks this is
+the size of the etcd cluster, but never as working. In the built-in playbooks this is
 the all_masters step.`,
 		Example: `- id: expiry
   action: check-expiry

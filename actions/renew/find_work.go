@@ -66,7 +66,7 @@ func FindWorkSpec() engine.Spec {
 really have, and changes nothing. Its own arguments stand in for a step that is
 missing, disabled or replaced. Its outputs are for the conditions of other steps,
 such as a backup, a drain or an approval. What cannot be known yet counts as a
-change. Copies of admin.conf in home directories do not count. In the shipped
+change. Copies of admin.conf in home directories do not count. In the built-in
 playbooks this is the this_master step.`,
 		Example: `- id: this_master
   action: find-work

@@ -28,7 +28,7 @@ const looksPerSite = 10
 type site struct {
 	name      string
 	file      string            // the document
-	playbooks map[string]string // by the names that tasks may have: a shipped playbook, or a path
+	playbooks map[string]string // by the names that tasks may have: a built-in playbook, or a path
 	do        func(context.Context, *fleet.Fleet, fleet.Cluster, fleet.Task) (fleet.Report, error)
 	examine   func(context.Context, []fleet.Cluster) error // their inventories
 	standings func(*document, question) ([]fleet.Standing, error)

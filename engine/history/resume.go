@@ -134,7 +134,7 @@ func (r *Run) CheckDocuments(documents map[string]string, flag string) error {
 			continue
 		}
 		if file, shipped := strings.CutPrefix(name, "<"); shipped {
-			name = "the shipped playbook " + strings.TrimSuffix(file, ".yaml>")
+			name = "the built-in playbook " + strings.TrimSuffix(file, ".yaml>")
 			fix = fmt.Sprintf("resume it with certbook %s, which started it", release.Name(r.Origin.Version))
 		}
 		changed = append(changed, name)

@@ -98,7 +98,7 @@ func TestResumeRepairsEachRun(t *testing.T) {
 func TestOtherDocuments(t *testing.T) {
 	r := &Run{ID: "r1", Origin: engine.Origin{Version: "v1", Documents: map[string]string{"<renew.yaml>": "a", "i.yaml": "b"}}}
 	require.NoError(t, r.CheckDocuments(map[string]string{"<renew.yaml>": "a", "./i.yaml": "b"}, ""))
-	require.EqualError(t, r.CheckDocuments(map[string]string{"<renew.yaml>": "c", "i.yaml": "b"}, " --run-dir runs"), `cannot resume run r1: changed since it was started: the shipped playbook renew
+	require.EqualError(t, r.CheckDocuments(map[string]string{"<renew.yaml>": "c", "i.yaml": "b"}, " --run-dir runs"), `cannot resume run r1: changed since it was started: the built-in playbook renew
 next: resume it with certbook v1, which started it
 next: or undo it: certbook rollback r1 --run-dir runs
 next: or start a new run with --break-lock, which takes over its locks`)

@@ -66,7 +66,7 @@ func explainUnfit(line string) error {
 			display.Message("install %s", packagesOf(programs)))
 	case kind == "broken":
 		return display.WithFix(display.Errorf("%s cannot start on the host", detail),
-			display.Message("'%s --version' shows why; install %s again", detail, packagesOf(programs)))
+			display.Message("'%s' shows why; install %s again", versionCommand(detail), packagesOf(programs)))
 	case kind == "busybox":
 		return display.WithFix(display.Errorf("the host has only busybox's version of %s, which lacks options that a run needs", strings.Join(programs, ", ")),
 			display.Message("install %s", packagesOf(programs)))
@@ -90,4 +90,12 @@ func packagesOf(programs []string) string {
 		}
 	}
 	return strings.Join(names, ", ")
+}
+
+// versionCommand returns the command that prints the version of a program. Old versions of openssl reject --version.
+func versionCommand(program string) string {
+	if program == "openssl" {
+		return "openssl version"
+	}
+	return program + " --version"
 }

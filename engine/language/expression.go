@@ -231,7 +231,7 @@ func addExpressionError(err error, text string, at Places, in Scope, d *schema.D
 	case name != nil && name[1] == Item:
 		m = d.Add(p, "expression %q: unknown name %q; only a step with each has it", text, Item)
 	case name != nil && name[1] == Change:
-		m = d.Add(p, "expression %q: unknown name %q; only steps at a place (insert with at) have it", text, Change)
+		m = d.Add(p, "expression %q: unknown name %q; only hooks (insert with at) have it", text, Change)
 	case name != nil:
 		m = d.Add(p, "expression %q: unknown name %q%s", text, name[1], insteadOfName(name[1], in))
 	case strings.Contains(text, "${"):

@@ -32,7 +32,7 @@ func overlayLines(rep *engine.Report, s Style) (list []Line) {
 		}
 	}
 	if len(done) > 0 {
-		list = append(list, Line{s.Say("overlay"), done.text(s)})
+		list = append(list, Line{s.Say("hooks"), done.text(s)})
 	}
 	if len(left) > 0 {
 		list = append(list, Line{s.Say("not undone"), left.text(s)})

@@ -20,14 +20,14 @@ func TestOverlayStepsInSummary(t *testing.T) {
 		want    []Line
 	}{
 		"success": {engine.OutcomeOK, []*engine.StepReport{drained, step("uncordon", engine.StatusChanged)},
-			[]Line{{"overlay", "drain on m1; uncordon on m1"}}},
+			[]Line{{"hooks", "drain on m1; uncordon on m1"}}},
 		"cleaned up after a failure": {engine.OutcomeReverted, []*engine.StepReport{drained, step("uncordon", engine.StatusChanged)},
-			[]Line{{"overlay", "drain on m1; uncordon on m1"}}},
+			[]Line{{"hooks", "drain on m1; uncordon on m1"}}},
 		"the clean-up has failed": {engine.OutcomePartial, []*engine.StepReport{drained, step("uncordon", engine.StatusFailed)},
 			[]Line{{"not undone", "drain on m1"}}},
 		"a harmless step has failed": {engine.OutcomeUnchanged, []*engine.StepReport{step("snapshot", engine.StatusFailed)}, nil},
 		"rolled back after a harmless step": {engine.OutcomeReverted, []*engine.StepReport{step("snapshot", engine.StatusChanged)},
-			[]Line{{"overlay", "snapshot on m1"}}},
+			[]Line{{"hooks", "snapshot on m1"}}},
 		"stopped before the clean-up": {engine.OutcomeInterrupted, []*engine.StepReport{drained}, []Line{{"not undone", "drain on m1"}}},
 		"rolled back":                 {engine.OutcomeReverted, []*engine.StepReport{step("drain", engine.StatusReverted)}, nil},
 	} {

@@ -53,12 +53,17 @@ func Copies(list []Replaced, now time.Time, s Style) []Line {
 
 	day := s.Say("2 Jan 2006")
 	when := first.Format(s.Say("%s, 15:04 UTC", day))
-	if first.Format(day) != last.Format(day) {
-		when = s.Say("%s, some on %s", when, last.Format(day))
+	var expiry string
+	switch isOneDay := first.Format(day) == last.Format(day); {
+	case isOneDay && last.Before(now):
+		expiry = display.Message("kubeconfigs copied from the old %s expired on %s", files, when)
+	case isOneDay:
+		expiry = display.Message("kubeconfigs copied from the old %s expire on %s", files, when)
+	case first.Before(now):
+		expiry = display.Message("kubeconfigs copied from the old %s started expiring on %s", files, when)
+	default:
+		expiry = display.Message("kubeconfigs copied from the old %s start expiring on %s", files, when)
 	}
-	text := display.Message("of the old %s expire on %s; the new one is on the masters, and 'certbook kubeconfig' updates yours", files, when)
-	if last.Before(now) {
-		text = display.Message("of the old %s expired on %s; the new one is on the masters, and 'certbook kubeconfig' updates yours", files, when)
-	}
+	text := display.Message("%s; the new one is on the masters, and 'certbook kubeconfig' updates yours", expiry)
 	return []Line{{s.Say("copies"), s.Text(text)}}
 }

@@ -79,7 +79,7 @@ func TestWhatFailsWasAnnounced(t *testing.T) {
 	shell(t, master, kubectl+"create secret generic ci --from-file=config=/etc/kubernetes/admin.conf")
 
 	summary := says(attention, "run", "--yes")
-	copies := "of the old admin.conf, super-admin.conf expire on " + end.Format("2 Jan 2006, 15:04 UTC")
+	copies := "copied from the old admin.conf, super-admin.conf expire on " + end.Format("2 Jan 2006, 15:04 UTC")
 	minute := end.Format("2006-01-02 15:04 UTC")
 	secret := "Secret default/ci has a copy of admin.conf that is valid until " + minute
 	const webhook = "webhook hook-21.lab.test of ValidatingWebhookConfiguration hook-21, at hook-21.default.svc: its certificate "

@@ -39,9 +39,9 @@ kubectl -n kube-system create secret tls files --cert pki/front-proxy-client.crt
 
 	renewal, asked := requestsForSecrets(t, host, "certbook run --yes --set force=true")
 	require.ElementsMatch(t, []string{"/", "kube-system/"}, asked, "one search")
-	require.Contains(t, renewal, "copies of the old admin.conf, super-admin.conf expire on ")
+	require.Contains(t, renewal, "kubeconfigs copied from the old admin.conf, super-admin.conf expire on ")
 	require.Contains(t, renewal, "Secret default/config has a copy of admin.conf")
-	require.Contains(t, exits(t, host, 0, "certbook status"), "copies of the old admin.conf")
+	require.Contains(t, exits(t, host, 0, "certbook status"), "kubeconfigs copied from the old admin.conf")
 	id := regexp.MustCompile(`X509SHA256=\w+`).FindString(host.Must(t, "kubectl --kubeconfig old.conf auth whoami -o json"))
 	require.NotEmpty(t, id)
 	require.Contains(t, host.Must(t, "certbook report"), id)

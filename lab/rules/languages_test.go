@@ -137,6 +137,9 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 	translated := translations(t)
 	maps.DeleteFunc(errors, func(_ string, used bool) bool { return !used })
 	maps.Copy(messages, errors)
+	for _, text := range formerMessages(t) {
+		messages[text] = true
+	}
 	for name, used := range map[string]map[string]bool{"say": said, "messages": messages} {
 		for _, text := range slices.Sorted(maps.Keys(used)) {
 			if translated[name][text] == "" {

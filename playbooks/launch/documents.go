@@ -49,7 +49,7 @@ func (j *Job) requireGuards(rep *engine.Report) error {
 		return nil
 	}
 	problem := display.Message("nothing was changed, because %s would change a CA or sa.key without the step %s (%s)", j.docs.Playbook.Name.Value, unplaced[0].Value, unplaced[0].Pos)
-	next := display.Message("insert that step at a place, such as before_run, or let a person start the run")
+	next := display.Message("insert that step at a hook point, such as before_run, or let a person start the run")
 	return display.WithFix(errors.New(problem), next)
 }
 

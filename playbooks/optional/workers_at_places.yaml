@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../schema/overlay.schema.json
-# What the variable include_workers also adds to the playbook renew if an overlay uses its places.
+# What the variable include_workers also adds to the playbook renew if an overlay has hooks.
 version: 1
 name: workers_at_places
 description: Run the steps before and after the run also if only workers change.

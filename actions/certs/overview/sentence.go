@@ -260,7 +260,7 @@ func (o Overview) good() []string {
 		return []string{o.Say("%s found", o.Count(found, "problem")), o.Say("the %d certificates that were checked are valid", n), ends}
 	}
 	if o.Unasked {
-		return []string{text, ends, o.Say("nodes and connections were not checked, because %s", o.whyUnasked())}
+		return []string{text, ends, o.Say("cluster checks skipped (%s)", o.whyUnasked())}
 	}
 	return []string{text, ends}
 }
@@ -275,7 +275,7 @@ func (o Overview) whyUnasked() string {
 	case !o.hasProofStep:
 		return o.Say("this run has only read files")
 	case slices.ContainsFunc(uses, func(u node.Use) bool { return u.Component == kube.APIServer }):
-		return o.Say("a sandbox or --root has no cluster")
+		return o.Say("sandbox or --root")
 	case len(uses) == 0 && o.countMasters() > 0:
 		return o.Say("verify_served is false")
 	}

@@ -21,7 +21,7 @@ name: p
 plays: [{name: one, hosts: all, steps: [{id: work, action: run-command, with: {argv: ["true"]}}]}]
 `, 0o600)
 	for uncordon, want := range map[string][]string{
-		"true":  {"overlay", "drain the node on localhost; uncordon on localhost"},
+		"true":  {"hooks", "drain the node on localhost; uncordon on localhost"},
 		"false": {"not undone", "drain the node on localhost"},
 	} {
 		overlay, runs := filepath.Join(dir, uncordon+".yaml"), filepath.Join(dir, uncordon)

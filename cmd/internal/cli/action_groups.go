@@ -26,7 +26,7 @@ var buildingBlocks = []actionGroup{
 // action that is not among the building blocks counts as a private step of a shipped playbook.
 func groupActions(registry engine.Registry) []actionGroup {
 	plugins := actionGroup{title: "Plugins on this machine"}
-	private := actionGroup{title: "Private steps of the shipped playbooks, which you rarely need in your own"}
+	private := actionGroup{title: "Private steps of the built-in playbooks, which you rarely need in your own"}
 	for _, name := range slices.Sorted(maps.Keys(registry)) {
 		isBuildingBlock := slices.ContainsFunc(buildingBlocks, func(g actionGroup) bool { return slices.Contains(g.names, name) })
 		switch {

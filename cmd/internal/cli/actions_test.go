@@ -37,7 +37,7 @@ func actionsPage() string {
 		}
 		fmt.Fprintf(&page, "- %s: %s\n", group.title, strings.Join(links, ", "))
 	}
-	page.WriteString("- [Private steps of the shipped playbooks](#private-steps)\n")
+	page.WriteString("- [Private steps of the built-in playbooks](#private-steps)\n")
 	described := map[reflect.Type]string{}
 	for _, group := range buildingBlocks {
 		fmt.Fprintf(&page, "\n## %s\n", group.title)
@@ -49,7 +49,7 @@ func actionsPage() string {
 			describeAction(&page, name, spec, described)
 		}
 	}
-	page.WriteString("\n## Private steps\n\nThe shipped playbooks use these, and you rarely need them in your own. `certbook actions` says what each does.\n\n")
+	page.WriteString("\n## Private steps\n\nThe built-in playbooks use these, and you rarely need them in your own. `certbook actions` says what each does.\n\n")
 	fmt.Fprintf(&page, "`%s`\n", strings.Join(private.names, "`, `"))
 	return page.String()
 }

@@ -33,7 +33,7 @@ func absolutePath(path string) string {
 func (j *fleetJob) runCommand(form pathForm) string {
 	args := []string{form(j.file)}
 	switch {
-	case filepath.Ext(j.playbook) != "": // The playbook is a file, and not a shipped one.
+	case filepath.Ext(j.playbook) != "": // The playbook is a file, and not a built-in one.
 		args = append(args, form(j.playbook))
 	case j.playbook != playbookName(nil): // The default playbook needs no argument.
 		args = append(args, j.playbook)

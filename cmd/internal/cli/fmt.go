@@ -27,7 +27,7 @@ func fmtCommand(std streams) *cobra.Command {
 		Use:        "fmt FILE|DIRECTORY...",
 		SuggestFor: []string{"format"},
 		Short:      "Format playbooks, overlays and inventories",
-		Long: `Formats YAML files in the layout of the shipped playbooks, and prints the names
+		Long: `Formats YAML files in the layout of the built-in playbooks, and prints the names
 of the files that it changes. It changes only white space: indentation, spaces
 and empty lines. Comments are preserved.
 

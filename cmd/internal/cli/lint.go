@@ -29,14 +29,14 @@ func lintCommand(std streams) *cobra.Command {
 every error with its file, line and column. It connects to no host. The exit
 code is 2 if there are errors.
 
-An overlay given as PLAYBOOK is checked with the shipped playbook that it
+An overlay given as PLAYBOOK is checked with the built-in playbook that it
 changes. If you give a fleet file first, the playbooks (default: renew) are
 checked with all its clusters.
 
 In a directory it checks all of Certbook's YAML files. Playbooks and overlays
 are checked with the inventories beside them, unless you give one with -i.
 
-Without PLAYBOOK it checks renew if there are overlays; otherwise every shipped
+Without PLAYBOOK it checks renew if there are overlays; otherwise every built-in
 playbook whose groups are in the inventory. With renew, it also checks your
 hooks against the other playbooks, and warns about those that do not work there.
 

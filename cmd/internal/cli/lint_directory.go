@@ -125,7 +125,7 @@ func sortDocuments(files []string) (alone, inventories []string) {
 	for _, file := range files {
 		src, err := schema.ReadSource(file)
 		if err != nil {
-			continue // It is a shipped playbook, or lint reports the error.
+			continue // It is a built-in playbook, or lint reports the error.
 		}
 		text := string(schema.PlainText(src.Data))
 		isPlaybook[file] = playsKey().MatchString(text)

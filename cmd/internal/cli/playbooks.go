@@ -21,7 +21,7 @@ func playbooksCommand(std streams) *cobra.Command {
 	var vars bool
 	cmd := &cobra.Command{
 		Use:   "playbooks [NAME]",
-		Short: "List the shipped playbooks and examples, or print one",
+		Short: "List the built-in playbooks and examples, or print one",
 		Example: `  certbook playbooks
   certbook playbooks renew
   certbook playbooks renew --vars

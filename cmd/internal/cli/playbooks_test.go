@@ -29,7 +29,7 @@ func TestVariablesPage(t *testing.T) {
 	require.True(t, page == string(committed), "docs/reference/variables.md is stale; run: make schemas")
 }
 
-const variablesIntroduction = `# Variables of the shipped playbooks
+const variablesIntroduction = `# Variables of the built-in playbooks
 
 Set a variable for one command with ` + "`--set NAME=VALUE`" + `, or [keep it](../customizing.md#set-a-variable) in the inventory or an overlay.
 ` + "`certbook playbooks NAME --vars`" + ` prints the variables of one playbook. Every playbook also takes

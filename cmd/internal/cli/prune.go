@@ -17,7 +17,7 @@ A run whose files were removed cannot be rolled back.
 Whatever their age, it also removes the keys that a rotation has dropped from
 these directories. It never removes the last copy of a trusted CA key.
 
-prune runs the shipped playbook of that name, and writes a log like any other
+prune runs the built-in playbook of that name, and writes a log like any other
 run.`,
 		Example: `  certbook prune --plan -i inventory.yaml
   certbook prune -i inventory.yaml --set keep_backups=3 --set keep_for=30d`,

@@ -23,7 +23,7 @@ func repairCommand(std streams) *cobra.Command {
 		Short:      "Diagnose and repair certificate problems",
 		Long: `Reports what is wrong, shows the steps that lead to a healthy cluster with what
 each of them changes and restarts, and asks for confirmation. Then it runs the
-shipped playbooks that are needed, with backups and audit logs, and checks again
+built-in playbooks that are needed, with backups and audit logs, and checks again
 after each. At the end it updates your own kubeconfig; under sudo, that is the
 invoking user's, not root's. On a healthy cluster it changes nothing.
 

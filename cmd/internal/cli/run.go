@@ -37,7 +37,7 @@ variables that --set takes, see 'certbook playbooks renew --vars'.
 Ctrl-C stops the run after the current step, and a second Ctrl-C stops it at
 once. 'certbook resume' finishes it later.
 
-PLAYBOOK selects a task other than renew: the name of a shipped playbook
+PLAYBOOK selects a task other than renew: the name of a built-in playbook
 ('certbook playbooks' lists them), or the path of a file.
 
 PLAN is a file from 'certbook plan --out'. It is run with the flags that it was

@@ -39,7 +39,7 @@ func TestLanguagePage(t *testing.T) {
 		{"retry", reflect.TypeFor[schema.Retry](), 0},
 		{"a file with steps", reflect.TypeFor[schema.StepFile](), 1},
 		{"an item that includes them", reflect.TypeFor[schema.Inclusion](), 0},
-		{"a place", reflect.TypeFor[schema.Place](), 0},
+		{"a hook point", reflect.TypeFor[schema.Place](), 0},
 		{"an argument from a file", reflect.TypeFor[schema.TextFile](), 0},
 		{"an overlay", reflect.TypeFor[schema.Overlay](), 2},
 		{"a play in an overlay", reflect.TypeFor[schema.PlayPatch](), 2},

@@ -13,6 +13,6 @@ hosts:
   node3: {address: 10.0.0.13}
 
 groups:
-  # kubespray's name for the group; the shipped playbooks use the group masters.
+  # kubespray's name for the group; the built-in playbooks use the group masters.
   kube_control_plane: {hosts: [node1, node2, node3]}
   masters: {groups: [kube_control_plane]}

@@ -14,7 +14,7 @@ insert:
     steps:
       - id: pause
         action: run-command
-        # The place before_run knows all hosts that the run changes, in their order.
+        # The hook point before_run knows all hosts that the run changes, in their order.
         when: >-
           let masters = filter(steps?.before_run?.hosts ?? [], # in groups.masters);
           host.name in masters && host.name != last(masters) &&

@@ -47,7 +47,7 @@ func TestStepsAtPlacesApplyBesideThoseOfRenew(t *testing.T) {
 		for _, playbook := range []string{"rotate-ca", "kubelets"} {
 			docs, steps, told := compileWith(t, playbook, overlay, inInventory)
 			require.Contains(t, steps, "maintenance-window", told)
-			require.Contains(t, told, "so "+playbook+" takes only its variables and its steps at places")
+			require.Contains(t, told, "so "+playbook+" takes only its variables and its hooks")
 			require.Empty(t, docs.UnplacedGuards())
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // Request names the documents of a run.
 type Request struct {
-	Playbook     string   // the name of a shipped playbook, or a path
+	Playbook     string   // the name of a built-in playbook, or a path
 	Overlays     []string // files; the last one wins
 	SiteOverlays []string // files that apply as if the inventory named them
 	Vars         []string // files with variables; the last one wins, and Set over all
@@ -21,7 +21,7 @@ type Request struct {
 	// Inventory returns the inventory with its secrets. All runs on a cluster share it.
 	Inventory func() (*schema.Inventory, error)
 
-	AnyVariables bool // The documents may set variables that no shipped playbook has.
+	AnyVariables bool // The documents may set variables that no built-in playbook has.
 	Terse        bool // No notice says how the inventory was understood.
 	Lint         bool // The documents are only examined.
 	AcceptSlips  bool // See [engine.Compiler.AcceptSlips].

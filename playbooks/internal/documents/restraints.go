@@ -2,6 +2,7 @@ package documents
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -106,18 +107,18 @@ func (r *Restraints) hasOwnSteps() bool {
 // onStep returns the advice about a setting that keeps one step from meeting a need, or the zero value.
 func (r *Restraints) onStep(step schema.Step, need certs.Need) advice.Advice {
 	if step.Off != "" && !r.hasOwnSteps() {
-		return advice.Manual(display.Message("the step %s is disabled (%s), so no run mends this; enable it, and repair again",
+		return advice.Manual(display.Message("the step %s is disabled (%s), so no run fixes this; enable it, and repair again",
 			step.ID.Value, step.OffPos))
 	}
 	hasShippedCondition := step.When != nil && IsShipped(step.When.Pos.Source)
 	if step.When != nil && !hasShippedCondition && !r.mayRun(step, need) {
-		return advice.Manual(display.Message("the condition of the step %s (%s) is false, so no run mends this; change it, and repair again",
+		return advice.Manual(display.Message("the condition of the step %s (%s) is false, so no run fixes this; change it, and repair again",
 			step.ID.Value, step.When.Pos))
 	}
 	for _, v := range restrainingVariables {
 		argument := step.With[v.argument]
 		if argument.Node != nil && v.restrains(argument.Plain(), need) {
-			return advice.Manual(display.Message("the argument %s of the step %s (%s) keeps runs from mending this; change it, and repair again",
+			return advice.Manual(display.Message("the argument %s of the step %s (%s) prevents the fix; change it, and repair again",
 				v.argument, step.ID.Value, argument.Pos()))
 		}
 		isPassed := argument.Node != nil && argument.Plain() == "${vars."+v.name+"}"
@@ -139,6 +140,10 @@ func (r *Restraints) mayRun(step schema.Step, need certs.Need) bool {
 func (r *Restraints) onVariable(v restrainingVariable, host string) advice.Advice {
 	assigned := r.docs.compiler().Assignments(host, v.name) // The playbook's default is among them.
 	repair := advice.Advice{Verb: advice.VerbRepair, Set: advice.Join(v.name + "=" + v.usual)}
-	return repair.After(display.Message("the variable %s (%s) keeps runs from mending this; change it, or override it once",
-		v.name, assigned[len(assigned)-1].Pos()))
+	value := strings.ReplaceAll(fmt.Sprint(r.plan.Hosts[host].Vars[v.name]), " ", ",") // A list needs commas.
+	setting := fmt.Sprintf("%s=%s (%s)", v.name, value, assigned[len(assigned)-1].Pos())
+	if v.name == "restart" {
+		return repair.After(display.Message("%s prevents the required restart; change it, or override it once", setting))
+	}
+	return repair.After(display.Message("%s prevents the required renewal; change it, or override it once", setting))
 }

@@ -59,11 +59,11 @@ func TestRestraintsNameTheSettingAndItsPlace(t *testing.T) {
 		overlay, names string
 		restrained     []string
 	}{
-		{"vars: {names: [apiserver]}", "variable names", []string{"due", "client", "server"}},
-		{"vars: {missing: fail}", "variable missing", []string{"lost"}},
-		{"vars: {restart: none}", "variable restart", []string{"server", "restart"}},
-		{"vars: {restart: none, verify_served: false}", "variable restart", []string{"server"}},
-		{"vars: {renew_kubelet_server: false}", "variable renew_kubelet_server", []string{"server"}},
+		{"vars: {names: [apiserver]}", "names=[apiserver] (", []string{"due", "client", "server"}},
+		{"vars: {missing: fail}", "missing=fail (", []string{"lost"}},
+		{"vars: {restart: none}", "restart=none (", []string{"server", "restart"}},
+		{"vars: {restart: none, verify_served: false}", "restart=none (", []string{"server"}},
+		{"vars: {renew_kubelet_server: false}", "renew_kubelet_server=false (", []string{"server"}},
 		{"steps: [{id: renew, with: {names: [apiserver]}}]", "argument names of the step renew", []string{"due"}},
 		{"steps: [{id: kubelet_conf, when: 'false'}]", "condition of the step kubelet_conf", []string{"client"}},
 		{"steps: [{id: restart, off: we restart by hand}]", "step restart is disabled", []string{"restart"}},

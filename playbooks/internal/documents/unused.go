@@ -73,7 +73,7 @@ func (l *Loaded) howToUse(name string) string {
 	case IsPermission(name):
 		return fmt.Sprintf("it only works on the command line: --set %s=true", name)
 	case isDeclared && l.BasedOn() == "" && playbooks.Declares(name):
-		return "if this is a copy of a shipped playbook, name that one in it, as in based_on: renew"
+		return "if this is a copy of a built-in playbook, name that one in it, as in based_on: renew"
 	}
 	return ""
 }

@@ -23,7 +23,7 @@ type Verdict struct {
 
 // MendTheRest returns the advice for an API server that cannot be asked. Other findings usually have the cause.
 func MendTheRest() advice.Advice {
-	return advice.Manual(display.Message("mend what else is reported, until this works on the master: " +
+	return advice.Manual(display.Message("fix what else is reported, until this works on the master: " +
 		"kubectl --kubeconfig /etc/kubernetes/admin.conf get nodes"))
 }
 
