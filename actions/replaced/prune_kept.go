@@ -80,7 +80,8 @@ func (a *PruneKept) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		res.Changes = append(res.Changes, oldCopy.Removal())
 	}
 	for _, dir := range old.Dirs {
-		res.Changes = append(res.Changes, engine.Change{Subject: dir, Path: dir, From: "kept", To: "removed"})
+		why := display.Message("beyond the retention limits")
+		res.Changes = append(res.Changes, engine.Change{Subject: dir, Path: dir, From: "kept", To: "removed", Why: why})
 	}
 	for _, file := range revoked {
 		why := display.Message("a rotation has dropped this key")

@@ -14,11 +14,9 @@ func (a *UndoRun) selection(p engine.Probe) record.Selection {
 
 // checkController adds the files on the controller to the result of Check.
 func (a *UndoRun) checkController(ctx context.Context, p engine.Probe, res *engine.Result) error {
-	paths, conflicts, err := a.Controller.Pending(ctx, a.selection(p))
-	for _, name := range paths {
-		res.Changes = append(res.Changes, engine.Change{
-			Subject: name + " on the controller", From: "from run " + a.Run, To: "restored", Why: "to the state before run " + a.Run,
-		})
+	files, conflicts, err := a.Controller.Pending(ctx, a.selection(p))
+	for _, file := range files {
+		res.Changes = append(res.Changes, a.undoing(file.Path+" on the controller", file.IsNew))
 	}
 	res.Done = append(res.Done, a.fetched...)
 	res.Findings = append(res.Findings, conflicts...)

@@ -155,11 +155,9 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 			a.workspace.Withhold(f.Now.Path)
 		}
 		if !f.IsRestored() {
-			to := "restored"
-			if f.Want.Kind == record.Absent {
-				to = "removed"
-			}
-			res.Changes = append(res.Changes, engine.Change{Subject: f.Name, Path: f.Name, From: "from run " + a.Run, To: to, Why: "to the state before run " + a.Run})
+			change := a.undoing(f.Name, f.Want.Kind == record.Absent)
+			change.Path = f.Name
+			res.Changes = append(res.Changes, change)
 		}
 	}
 	restores := len(res.Changes) > 0
@@ -176,6 +174,15 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	return res, nil
 }
 
+// undoing returns the change that restores a file, or removes one that the run has created.
+func (a *UndoRun) undoing(subject string, isNew bool) engine.Change {
+	to, why := "restored", display.Message("to the state before run %s", a.Run)
+	if isNew {
+		to, why = "removed", display.Message("created by run %s", a.Run)
+	}
+	return engine.Change{Subject: subject, From: "from run " + a.Run, To: to, Why: why}
+}
+
 // restored returns what Apply has done. files is all that the record has now. It lacks what only a killed command has
 // changed, once that is as before.
 func (a *UndoRun) restored(files []record.History) (done []engine.Change) {
@@ -188,7 +195,8 @@ func (a *UndoRun) restored(files []record.History) (done []engine.Change) {
 		if a.secret(was) {
 			hash = engine.Withheld
 		}
-		done = append(done, engine.Change{Subject: was.Name, To: "restored", After: map[string]string{"sha256": hash}})
+		to := a.undoing(was.Name, was.Want.Kind == record.Absent).To
+		done = append(done, engine.Change{Subject: was.Name, To: to, After: map[string]string{"sha256": hash}})
 	}
 	return done
 }

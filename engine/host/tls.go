@@ -141,13 +141,16 @@ func (h *Host) Get(ctx context.Context, rawURL string) (engine.Response, error) 
 		return engine.Response{}, fmt.Errorf("get: %w", err)
 	}
 	resp, err := client.Do(req)
+	if withURL, ok := errors.AsType[*url.Error](err); ok {
+		err = withURL.Err // The caller names the URL.
+	}
 	if err != nil {
-		return engine.Response{}, fmt.Errorf("get: %w", err)
+		return engine.Response{}, err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, engine.MaxBody))
 	if err != nil {
-		return engine.Response{}, fmt.Errorf("get %s: %w", u.Redacted(), err)
+		return engine.Response{}, fmt.Errorf("reading the response: %w", err)
 	}
 	date, _ := http.ParseTime(resp.Header.Get("Date")) // Without that header, the date is the zero time.
 	r := engine.Response{Status: resp.StatusCode, Body: body, Date: date}

@@ -169,11 +169,11 @@ func rowsOf(s *engine.StepReport) []*row {
 	}
 	var rows []*row
 	for _, c := range s.Changes {
-		why := cmp.Or(c.Why, c.From)
-		i := slices.IndexFunc(rows, func(r *row) bool { return r.why == why })
+		verb, why := verbOf(s, c), cmp.Or(c.Why, c.From)
+		i := slices.IndexFunc(rows, func(r *row) bool { return r.verb == verb && r.why == why })
 		if i < 0 {
 			i = len(rows)
-			rows = append(rows, &row{step: s, verb: s.Verb, object: c.Object, why: why})
+			rows = append(rows, &row{step: s, verb: verb, object: c.Object, why: why})
 		}
 		rows[i].subjects = append(rows[i].subjects, c.Subject)
 	}

@@ -95,7 +95,9 @@ func (p *Progress) Emit(e engine.Event) {
 			p.printf(e, "%s %s of %s on %s\n", verb, display.Line(e.Run), display.Line(e.Origin.Playbook), display.Count(len(e.Hosts), "host"))
 		}
 	case engine.PlayStarted:
-		p.printf(e, "%s\n", p.paint(dim, "play "+display.Line(e.Play+" on "+strings.Join(e.Hosts, ", "))))
+		if len(e.Hosts) > 0 {
+			p.printf(e, "%s\n", p.paint(dim, "play "+display.Line(e.Play+" on "+strings.Join(e.Hosts, ", "))))
+		}
 	case engine.HostUnreachable:
 		p.step(e, red, "failed", e.Error)
 	case engine.HostLocked:

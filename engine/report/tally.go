@@ -56,10 +56,8 @@ func tallies(rep *engine.Report, s Style) []*tally {
 			if !changed && (step.Status != engine.StatusOK || changesHost(step) || step.Discarded) {
 				continue
 			}
-			label, done := s.past(step.Verb), step.Done
-			if !changed {
-				label = s.Say("verified")
-			} else if len(done) == 0 {
+			done := step.Done
+			if changed && len(done) == 0 {
 				done = step.Changes // a command proves nothing
 			}
 			for _, c := range done {
@@ -67,6 +65,10 @@ func tallies(rep *engine.Report, s Style) []*tally {
 					backups.add(host, engine.Change{Subject: c.Backup})
 					backups.changed = true
 					continue
+				}
+				label := s.Say("verified")
+				if changed {
+					label = s.past(verbOf(step, c))
 				}
 				count(host, c, tally{label: label, changed: changed, object: step.Object, kind: c.Object})
 				if changed && c.Restarts != "" {
@@ -76,6 +78,14 @@ func tallies(rep *engine.Report, s Style) []*tally {
 		}
 	}
 	return append(list, removed, backups)
+}
+
+// verbOf returns what a step does to make one of its changes. To restore a host, it may have to remove a file.
+func verbOf(step *engine.StepReport, c engine.Change) string {
+	if step.Verb == "restore" && c.To == "removed" {
+		return display.Message("remove")
+	}
+	return step.Verb
 }
 
 func (t *tally) add(host string, c engine.Change) {
@@ -139,8 +149,8 @@ func (t *tally) text(group []*subject, all int, s Style) string {
 		names = append(names, one.name)
 		ends = append(ends, one.ends...)
 	}
-	text := display.Names(names, 0)
-	if len(names) > most {
+	text := s.Names(names, mostSubjects)
+	if isRestart := t.label == s.past("restart"); len(names) > most && !isRestart {
 		text = s.Count(len(names)*len(hosts), cmp.Or(t.kind, t.object, "change"))
 	}
 	if len(hosts) < all {

@@ -22,11 +22,13 @@ var buildingBlocks = []actionGroup{
 	{"More certificates, and external CAs", []string{"renew-kubelet-server", "renew-other-certs", "request-certs", "sign-certs", "install-certs"}},
 }
 
+const privateSteps = "Private steps of the built-in playbooks, which you rarely need in your own"
+
 // groupActions returns all actions of a registry, with those first that most people need. A built-in
 // action that is not among the building blocks counts as a private step of a shipped playbook.
 func groupActions(registry engine.Registry) []actionGroup {
 	plugins := actionGroup{title: "Plugins on this machine"}
-	private := actionGroup{title: "Private steps of the built-in playbooks, which you rarely need in your own"}
+	private := actionGroup{title: privateSteps}
 	for _, name := range slices.Sorted(maps.Keys(registry)) {
 		isBuildingBlock := slices.ContainsFunc(buildingBlocks, func(g actionGroup) bool { return slices.Contains(g.names, name) })
 		switch {

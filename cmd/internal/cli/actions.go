@@ -51,14 +51,18 @@ write one.`,
 	return cmd
 }
 
-// listActions writes a table of names and summaries for each group of actions.
+// listActions writes a table of names and summaries for each group of actions. Private steps are only named.
 func listActions(w io.Writer, width int, registry engine.Registry) error {
 	for _, group := range groupActions(registry) {
+		fmt.Fprintf(w, "%s:\n", group.title)
+		if group.title == privateSteps {
+			fmt.Fprintf(w, "%s\n\n", display.Wrap(strings.Join(group.names, ", "), width, 0))
+			continue
+		}
 		var rows [][]string
 		for _, name := range group.names {
 			rows = append(rows, []string{name, registry[name].Summary})
 		}
-		fmt.Fprintf(w, "%s:\n", group.title)
 		if err := display.Table(w, width, make([]display.Column, 2), rows); err != nil {
 			return err
 		}

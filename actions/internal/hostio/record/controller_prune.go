@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Fetched selects the files of the controller whose old versions are pruned.
@@ -29,7 +30,8 @@ type OldCopy struct {
 
 // Removal returns the change that removes the copy.
 func (o OldCopy) Removal() engine.Change {
-	return engine.Change{Subject: o.Path + " on the controller", Object: "old backup", From: "kept", To: "removed"}
+	why := display.Message("beyond the retention limits")
+	return engine.Change{Subject: o.Path + " on the controller", Object: "old backup", From: "kept", To: "removed", Why: why}
 }
 
 // OldCopies returns the copies that are beyond the limits, which apply to each file by itself. As on a host, the version

@@ -26,19 +26,25 @@ type Selection struct {
 	Force bool   // What others have changed since is overwritten too.
 }
 
+// PendingFile is a file on the controller that a rollback has yet to change.
+type PendingFile struct {
+	Path  string
+	IsNew bool // The run has created it, so the rollback removes it.
+}
+
 // Pending returns the paths that Undo would change, and a finding for each conflict. A damaged copy is an error.
-func (c Controller) Pending(ctx context.Context, s Selection) (paths []string, conflicts []engine.Finding, err error) {
+func (c Controller) Pending(ctx context.Context, s Selection) (files []PendingFile, conflicts []engine.Finding, err error) {
 	controllerLock.Lock()
 	defer controllerLock.Unlock()
 	undos, conflicts, err := c.plan(ctx, s)
 	for _, undo := range undos {
-		paths = append(paths, undo.Path)
+		files = append(files, PendingFile{Path: undo.Path, IsNew: undo.Old.Kind == Absent})
 		if undo.Old.Kind == File {
 			_, damage := undo.readCopy()
 			err = errors.Join(err, damage)
 		}
 	}
-	return paths, conflicts, err
+	return files, conflicts, err
 }
 
 // Undo takes changes back, and records that as the work of the step by, unless that is zero.
