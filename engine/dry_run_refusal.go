@@ -5,8 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-
-	"certbook/engine/language"
 )
 
 // After a planned change, a plan cannot rely on most errors of later steps. This file finds those on which it can,
@@ -80,8 +78,7 @@ type earlyRefuser interface {
 
 // refusalOfArguments returns an error if the step fails whenever it runs, whatever happens before.
 func (s *stepRun) refusalOfArguments(ctx context.Context) error {
-	isPending := func(e *language.Expression) bool { return s.source().dependsOnPending(e) != "" }
-	if slices.ContainsFunc(slices.Collect(maps.Values(s.step.bound(s.h.name).exprs)), isPending) {
+	if s.hasPendingArguments() {
 		return nil
 	}
 	action, _ := s.newAction() // The condition may be there to keep the step from reading a missing output.

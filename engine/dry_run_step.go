@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"reflect"
 	"slices"
 
 	"certbook/engine/language"
@@ -62,8 +63,9 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 		err = cmp.Or(s.rehearse(checking, action, probe), err) // Its program may not exist.
 	}
 	onlyReads := s.step.spec.effect(action) == Reads
-	switch reason := s.whyPending(probe, onlyReads, res, err); {
+	switch reason, dependsOn := s.whyPending(probe, onlyReads, res, err); {
 	case reason != "":
+		s.dependsOn = dependsOn
 		s.endInPlan(ctx, StatusPending, Event{Kind: StepPending, Message: reason}, res)
 	case err != nil:
 		s.fail(ctx, err, res)
@@ -76,25 +78,26 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 }
 
 // whyPending returns why the result of Check may be different once the earlier steps have made their changes.
-// It returns "" if the plan can rely on that result.
-func (s *stepRun) whyPending(probe *planProbe, onlyReads bool, res Result, err error) string {
+// It returns "" if the plan can rely on that result. dependsOn is the step that decides it, if that is known.
+func (s *stepRun) whyPending(probe *planProbe, onlyReads bool, res Result, err error) (reason, dependsOn string) {
 	failed := err != nil
 	foundNothing := len(res.Changes) == 0
 	readPendingFiles := len(probe.read) > 0
 	observesOtherChanges := onlyReads && s.otherPending()
 	switch writer := s.controllerWriter(res); {
 	case writer != "" && foundNothing:
-		return "checked after step " + writer
+		return "checked after step " + writer, writer
 	case s.isCertain(err):
-		return ""
+		return "", ""
 	case readPendingFiles && (failed || onlyReads):
-		return "checked after step " + probe.steps()
+		return "checked after step " + probe.steps(), probe.steps()
 	case failed && (s.mayResolve(err) || observesOtherChanges):
-		return "checked after the changes; now: " + err.Error()
+		return display.Message("checked after the changes; now: %v", err), ""
 	case !failed && foundNothing && s.h.pendingAny != "":
-		return "checked after step " + s.h.pendingAny + ", which may change anything; now there is nothing to do"
+		command := s.h.pendingAny
+		return "checked after step " + command + ", which may change anything; now there is nothing to do", command
 	}
-	return ""
+	return "", ""
 }
 
 // withholdQuery ends a step whose program a plan must not run, because a document names it.
@@ -104,11 +107,39 @@ func (s *stepRun) withholdQuery(line string) {
 }
 
 // endPending ends a step that cannot be checked yet, so that it is unknown what it would change.
-func (s *stepRun) endPending(ctx context.Context, reason string) {
+func (s *stepRun) endPending(ctx context.Context, dependsOn, reason string) {
+	s.dependsOn = dependsOn
 	if s.step.bound(s.h.name).effect != Reads {
 		s.recordOther()
 	}
 	s.endInPlan(ctx, StatusPending, Event{Kind: StepPending, Message: reason}, Result{})
+}
+
+// namedSubject returns the argument that has the tag "subject", or "" if the step has none, or it is not known yet.
+func (s *stepRun) namedSubject() string {
+	action := s.action
+	if action == nil && !s.hasPendingArguments() {
+		action, _ = s.newAction() // The run reports an error, if the step's condition holds.
+	}
+	if action == nil {
+		return ""
+	}
+	arguments := reflect.Indirect(reflect.ValueOf(argumentsOf(action)))
+	if arguments.Kind() != reflect.Struct {
+		return ""
+	}
+	for field, value := range arguments.Fields() {
+		if field.Tag.Get("subject") == "true" {
+			return value.String()
+		}
+	}
+	return ""
+}
+
+// hasPendingArguments reports whether an argument of the step needs a result that a plan does not have.
+func (s *stepRun) hasPendingArguments() bool {
+	isPending := func(e *language.Expression) bool { return s.source().dependsOnPending(e) != "" }
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.step.bound(s.h.name).exprs)), isPending)
 }
 
 // recordPlanned records what the step would change, for the steps after it.

@@ -85,6 +85,8 @@ type StepReport struct {
 	Tolerated    bool   // it failed with on_error: warn, and the run continued
 	Postponed    string // why this step has ended the play on the host, to be done by a later run
 	Withheld     string // the program that the plan did not run, because a document names it
+	DependsOn    string // if it is pending: the step whose result decides what it does, if that is known
+	Subject      string // if it is pending: the file or service that its arguments name, or ""
 	Changes      []Change
 	Done         []Change
 	SavesIn      string   // where on the host it keeps backups or replaced files, or ""; logs do not have this

@@ -31,6 +31,8 @@ type stepRun struct {
 	warnings []string // see Warn
 	savesIn  string   // see StepReport.SavesIn
 
+	dependsOn string // see StepReport.DependsOn
+
 	earlier           earlierStep // what the runs that this one resumes mean for the step
 	keepsLoggedResult bool        // see Event.Stands
 
@@ -57,7 +59,7 @@ func (s *stepRun) run(ctx context.Context) {
 	}
 	for _, e := range bound.exprs {
 		if pendingStep := s.source().dependsOnPending(e); pendingStep != "" {
-			s.endPending(ctx, display.Message("its arguments depend on step %s", pendingStep))
+			s.endPending(ctx, pendingStep, display.Message("its arguments depend on step %s", pendingStep))
 			return
 		}
 	}
@@ -156,7 +158,7 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 		if err := s.refusalOfArguments(ctx); err != nil {
 			s.fail(ctx, err, Result{})
 		} else {
-			s.endPending(ctx, display.Message("its condition depends on step %s", pendingStep))
+			s.endPending(ctx, pendingStep, display.Message("its condition depends on step %s", pendingStep))
 		}
 		return false
 	}
@@ -310,6 +312,11 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 	report.Restarts = s.step.spec.restartedBy(report.Changes)
 	if status == StatusPending {
 		report.Restarts = s.step.bound(s.h.name).mayRestart
+		report.DependsOn = s.dependsOn
+		report.Subject = s.namedSubject()
+		if onlyReloads := s.step.spec.OnlyRestarts && report.Subject != "" && len(report.Restarts) == 0; onlyReloads {
+			report.Verb = display.Message("reload")
+		}
 	}
 	return report
 }

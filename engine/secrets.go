@@ -185,6 +185,7 @@ func (s *secrets) report(rep *Report) {
 		for _, step := range steps {
 			step.Reason = text("", step.Reason)
 			step.Printed = text("", step.Printed)
+			step.Subject = text("", step.Subject)
 			step.Withheld = text("", step.Withheld)
 			step.Changes = MapTexts(step.Changes, text)
 			step.Done = MapTexts(step.Done, text)

@@ -178,18 +178,18 @@ plays:
         with: {within: 3m}
 
       - id: verify
-        name: use of the new certificates
+        name: that the new certificates are in use
         action: verify-certs
         when: vars.restart != "none"
         retry: {attempts: 15, delay: 2s}
 
       - id: result
-        name: expiry of all certificates
+        name: the expiry dates
         action: check-expiry
         with: {before: "${vars.renew_before}", final: true}
 
       - id: renewed_good
-        name: validity of the renewed ones
+        name: that the new certificates are valid
         action: assert
         with:
           that: ${none(steps.result.certificates, .state in ["expired", "not-yet-valid"] && .name in (steps?.renew?.renewed ?? []))}

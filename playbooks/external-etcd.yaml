@@ -240,7 +240,7 @@ plays:
         with: {within: 3m}
 
       - id: client_verified
-        name: use of the new certificate
+        name: that the new certificates are in use
         action: verify-certs
         when: len(steps?.install?.installed ?? []) > 0 && steps.left.control_plane_expired == 0 && vars.restart != "none"
         with: {components: [kube-apiserver]}

@@ -123,7 +123,7 @@ plays:
         with: {within: 5m}
 
       - id: verify
-        name: use of the certificates
+        name: that the restored certificates are in use
         action: verify-certs
         when: host.name not in vars.other_hosts
         with: {enabled: "${vars.verify_served}"}
@@ -131,6 +131,7 @@ plays:
 
       # Restored certificates may be due: 'certbook status' has to know.
       - id: result
+        name: the expiry dates
         action: check-expiry
         when: host.name not in vars.other_hosts
         with: {before: "${vars.renew_before}"}

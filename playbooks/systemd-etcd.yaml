@@ -202,7 +202,7 @@ plays:
         timeout: 15m
 
       - id: etcd_verified
-        name: use of the new certificates
+        name: that the new certificates are in use
         action: verify-etcd-certs
         when: vars.verify_served
 
@@ -218,7 +218,7 @@ plays:
         with: {within: 3m}
 
       - id: result
-        name: expiry of all certificates
+        name: the expiry dates
         action: check-expiry
         when: '"masters" in host.groups'
         with: {before: "${vars.renew_before}", final: true}

@@ -33,7 +33,7 @@ import (
 // CopyFile copies one file.
 type CopyFile struct {
 	Src      string   `yaml:"src" required:"true" examples:"[/etc/kubernetes/admin.conf]" doc:"the file to copy; on the controller, relative to the current directory"`
-	Dest     string   `yaml:"dest" required:"true" examples:"[/srv/backup/admin.conf, .kube/config]" doc:"the path to copy to; with users, relative to each user's home directory"`
+	Dest     string   `yaml:"dest" subject:"true" required:"true" examples:"[/srv/backup/admin.conf, .kube/config]" doc:"the path to copy to; with users, relative to each user's home directory"`
 	From     string   `yaml:"from" default:"host" enum:"host|controller" doc:"machine that src is on"`
 	To       string   `yaml:"to" default:"host" enum:"host|controller" doc:"machine that dest is on"`
 	Users    []string `yaml:"users" examples:"[[root, ops]]" doc:"users on the host who each get their own copy"`

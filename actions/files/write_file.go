@@ -9,7 +9,7 @@ import (
 // WriteFile writes a text to a file.
 type WriteFile struct {
 	Text  string `yaml:"text" required:"true" secret:"true" examples:"[\"server ${host.name} ${host.addr}:6443\"]" doc:"the content; {include: FILE} reads it from a file next to the playbook"`
-	Dest  string `yaml:"dest" required:"true" examples:"[/etc/haproxy/haproxy.cfg]" doc:"absolute path of the file"`
+	Dest  string `yaml:"dest" subject:"true" required:"true" examples:"[/etc/haproxy/haproxy.cfg]" doc:"absolute path of the file"`
 	Owner string `yaml:"owner" examples:"['haproxy:haproxy']" doc:"user[:group] of the file; unchanged by default"`
 	Mode  string `yaml:"mode" examples:"[0640]" doc:"octal mode; unchanged by default, or 0600 for a new file"`
 

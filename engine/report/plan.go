@@ -77,6 +77,8 @@ type row struct {
 	why      string
 	hosts    []string
 	place    int // among the rows of its step, on the host where it comes last
+
+	isConditional bool // Only the run can tell whether the step does this.
 }
 
 // deed is everything that is done with objects of one kind, such as all renewals of
@@ -90,9 +92,8 @@ type deed struct {
 
 const (
 	fails   = "FAIL"    // the verb of steps that would fail
-	check   = "check"   // the verb of steps that only look at the result of the changes
-	perhaps = "perhaps" // the verb of steps that may do something, depending on others
-	notNow  = "not now" // the verb of steps that leave a play to a later run
+	check   = "verify"  // the verb of steps that only look at the result of the changes
+	notNow  = "postpone" // the verb of steps that leave a play to a later run
 )
 
 // disabled begins the reason of steps that an overlay disables.
@@ -107,7 +108,7 @@ func readPlan(rep *engine.Report, s Style) *planned {
 			if i < 0 {
 				continue
 			}
-			for place, r := range append(rowsOf(rep.Steps[host][i]), removalOf(rep.Steps[host][i])...) {
+			for place, r := range append(p.rowsOf(rep.Steps[host][i]), removalOf(rep.Steps[host][i])...) {
 				r.place = place
 				rows = join(rows, r, host)
 			}
@@ -117,7 +118,7 @@ func readPlan(rep *engine.Report, s Style) *planned {
 	}
 	changed := map[string]bool{}
 	for _, r := range p.rows {
-		p.unsure = p.unsure || r.verb == perhaps && changesHost(r.step)
+		p.unsure = p.unsure || r.isConditional && changesHost(r.step)
 		if r.changes() {
 			p.add(r)
 			for _, host := range r.hosts {
@@ -152,7 +153,7 @@ func stepOrder(rep *engine.Report) []string {
 }
 
 // rowsOf returns what a step would do on one host.
-func rowsOf(s *engine.StepReport) []*row {
+func (p *planned) rowsOf(s *engine.StepReport) []*row {
 	switch {
 	case s.Status == engine.StatusFailed && !s.Tolerated: // otherwise it is a finding
 		return []*row{{step: s, verb: display.Message(fails), subjects: []string{"step " + s.ID}, why: s.Reason}}
@@ -161,11 +162,11 @@ func rowsOf(s *engine.StepReport) []*row {
 	case s.Postponed != "":
 		return []*row{{step: s, verb: display.Message(notNow), subjects: []string{s.Play}, why: s.Postponed}}
 	case s.Withheld != "":
-		return []*row{{step: s, verb: display.Message("ask"), subjects: []string{s.Withheld}, why: display.Message("a plan does not run it; --run-queries does")}}
+		return []*row{{step: s, verb: display.Message("query"), subjects: []string{s.Withheld}, why: display.Message("a plan does not run it; --run-queries does")}}
 	case s.Status == engine.StatusPending && s.Effect != engine.Reads:
-		return []*row{{step: s, verb: display.Message(perhaps), subjects: []string{strings.TrimSpace(s.Verb + " (step " + s.ID + ")")}, why: s.Reason}}
+		return []*row{p.conditionalRow(s)}
 	case s.Status == engine.StatusPending && s.Printed == "":
-		return []*row{{step: s, verb: display.Message(check), subjects: []string{cmp.Or(s.Name, s.ID)}, why: display.Message("after the changes")}}
+		return []*row{{step: s, verb: display.Message(check), subjects: []string{cmp.Or(p.Text(s.Name), p.Say("step %s", s.ID))}}}
 	}
 	var rows []*row
 	for _, c := range s.Changes {
@@ -178,6 +179,20 @@ func rowsOf(s *engine.StepReport) []*row {
 		rows[i].subjects = append(rows[i].subjects, c.Subject)
 	}
 	return rows
+}
+
+// conditionalRow returns what a step may do, depending on the steps before it.
+func (p *planned) conditionalRow(s *engine.StepReport) *row {
+	r := &row{step: s, verb: cmp.Or(s.Verb, "run"), isConditional: true}
+	subject := p.Say("step %s", s.ID)
+	if r.verb != "run" && s.Object != "" {
+		subject = p.objects(s) + " (" + subject + ")"
+	}
+	r.subjects = []string{cmp.Or(s.Subject, subject)}
+	if s.DependsOn == "" {
+		r.why = s.Reason
+	}
+	return r
 }
 
 // oldBackup is what a directory is called that a run removes, whether it has a backup or replaced files.
@@ -197,7 +212,7 @@ func removalOf(s *engine.StepReport) []*row {
 func join(rows []*row, r *row, host string) []*row {
 	r.general = generalize(r.subjects, host)
 	i := slices.IndexFunc(rows, func(other *row) bool {
-		return other.verb == r.verb && other.why == r.why && (slices.Equal(other.subjects, r.subjects) || slices.Equal(other.general, r.general))
+		return r.isAlike(other) && (slices.Equal(other.subjects, r.subjects) || slices.Equal(other.general, r.general))
 	})
 	if i >= 0 && !slices.Equal(rows[i].subjects, r.subjects) {
 		rows[i].subjects = r.general
@@ -210,6 +225,12 @@ func join(rows []*row, r *row, host string) []*row {
 	return rows
 }
 
+// isAlike reports whether two rows of a step do the same, for the same reason.
+func (r *row) isAlike(other *row) bool {
+	hasSameCondition := other.isConditional == r.isConditional && other.step.DependsOn == r.step.DependsOn
+	return other.verb == r.verb && other.why == r.why && (hasSameCondition || r.verb == check)
+}
+
 // longList is the length of a list of subjects that is too long to be read twice.
 const longList = 300
 
@@ -217,7 +238,6 @@ const longList = 300
 // with all hosts that have it.
 func byHosts(rows []*row, order []string) (list []*row) {
 	for _, r := range rows {
-		isAlike := func(other *row) bool { return other.verb == r.verb && other.why == r.why }
 		if len(strings.Join(r.subjects, "")) <= longList {
 			list = append(list, r)
 			continue
@@ -227,10 +247,10 @@ func byHosts(rows []*row, order []string) (list []*row) {
 			part.subjects = nil
 			part.hosts = slices.DeleteFunc(slices.Clone(order), func(host string) bool {
 				return !slices.ContainsFunc(rows, func(other *row) bool {
-					return isAlike(other) && slices.Contains(other.hosts, host) && slices.Contains(other.subjects, subject)
+					return r.isAlike(other) && slices.Contains(other.hosts, host) && slices.Contains(other.subjects, subject)
 				})
 			})
-			i := slices.IndexFunc(list, func(other *row) bool { return isAlike(other) && slices.Equal(other.hosts, part.hosts) })
+			i := slices.IndexFunc(list, func(other *row) bool { return r.isAlike(other) && slices.Equal(other.hosts, part.hosts) })
 			if i < 0 {
 				i = len(list)
 				list = append(list, &part)

@@ -48,13 +48,12 @@ func pace(play engine.PlayReport) string {
 // costs says which services the changes interrupt and how long the run takes, as far as the
 // changes tell.
 func (p *planned) costs() []string {
-	known, timed := !p.unsure, !p.unsure
+	gaps := p.gaps()
 	var services []string
 	down := map[string][]string{} // by service: the hosts on which it is down meanwhile
 	failed := p.failed()
 	for _, host := range p.hosts {
 		for _, c := range p.changes(host) {
-			known, timed = known && c.Cost != engine.Cost{}, timed && c.Cost.Takes > 0
 			service := cmp.Or(c.Cost.Stops, c.Cost.Keeps)
 			if service != "" && !slices.Contains(services, service) {
 				services = append(services, service)
@@ -67,15 +66,17 @@ func (p *planned) costs() []string {
 	var texts []string
 	for _, service := range slices.Sorted(maps.Keys(failed)) {
 		texts = append(texts, p.Say("The %s on %s is not healthy now.", service, p.Names(failed[service], mostHosts)))
-		timed = false // nobody knows when it will
+		gaps.isTimeUnknown = true // nobody knows when it will
 	}
 	for _, service := range services {
 		together, longest := p.outages(service)
 		switch hosts := down[service]; {
 		case len(failed[service]) > 0:
-		case len(hosts) == 0 && known:
+		case len(hosts) == 0 && gaps.isDowntimeUnknown:
+		case len(hosts) == 0 && len(gaps.mayStop) > 0:
+			texts = append(texts, p.Say("The %s stays up, unless it is stopped by %s.", service, p.steps(gaps.mayStop)))
+		case len(hosts) == 0:
 			texts = append(texts, p.Say("The %s stays up.", service))
-		case len(hosts) == 0: // a change of unknown cost may stop it
 		case len(hosts) > 1 && together == 1:
 			texts = append(texts, p.Say("The %s is down on one %s at a time, for about %s.", service, p.Text(p.noun()), p.about(longest)))
 		case together > 1 && len(hosts) > together:
@@ -84,10 +85,65 @@ func (p *planned) costs() []string {
 			texts = append(texts, p.Say("The %s on %s is down for about %s.", service, p.Names(hosts, mostHosts), p.about(longest)))
 		}
 	}
-	if timed {
+	switch {
+	case gaps.isTimeUnknown:
+	case len(gaps.untimed) > 0:
+		texts = append(texts, p.Say("This takes about %s, plus the time for %s.", p.about(p.takes()), p.steps(gaps.untimed)))
+	default:
 		texts = append(texts, p.Say("This takes about %s.", p.about(p.takes())))
 	}
 	return texts
+}
+
+// gaps is what the estimates of a plan do not cover.
+type gaps struct {
+	// The estimates name these steps as exceptions.
+	untimed []string // They take an unknown time.
+	mayStop []string // They may also stop a service.
+
+	// There is no estimate if the changes of the playbook itself are not known well enough.
+	isTimeUnknown, isDowntimeUnknown bool
+}
+
+func (p *planned) gaps() (g gaps) {
+	for _, host := range p.rep.Order {
+		for _, s := range p.rep.Steps[host] {
+			g.add(s)
+		}
+	}
+	return g
+}
+
+func (g *gaps) add(s *engine.StepReport) {
+	isPending := s.Status == engine.StatusPending
+	lacksTime, lacksCost := isPending, isPending
+	for _, c := range s.Changes {
+		lacksTime = lacksTime || c.Cost.Takes == 0
+		lacksCost = lacksCost || c.Cost == engine.Cost{}
+	}
+	mayWaitLater := s.Effect == engine.Waits && s.Status == engine.StatusOK
+	isHarmlessCommand := s.Object == "command" && !changesHost(s)
+	switch {
+	case s.FromOverlay || isHarmlessCommand:
+		if (lacksTime || mayWaitLater) && !slices.Contains(g.untimed, s.ID) {
+			g.untimed = append(g.untimed, s.ID)
+		}
+		if lacksCost && changesHost(s) && !slices.Contains(g.mayStop, s.ID) {
+			g.mayStop = append(g.mayStop, s.ID)
+		}
+	case slices.Contains(g.mayStop, s.DependsOn): // The exception for that step covers its consequences.
+	case changesHost(s):
+		g.isTimeUnknown = g.isTimeUnknown || lacksTime
+		g.isDowntimeUnknown = g.isDowntimeUnknown || lacksCost
+	}
+}
+
+// steps names some steps in a sentence.
+func (p *planned) steps(ids []string) string {
+	if len(ids) == 1 {
+		return p.Say("step %s", display.Line(ids[0]))
+	}
+	return p.Say("steps %s", p.Names(ids, mostSubjects))
 }
 
 // outages returns on how many hosts at most a service is down at the same time, and for how long one play keeps

@@ -52,11 +52,10 @@ func (p *planned) summary() string {
 func (p *planned) perhaps() string {
 	var deeds, hosts []string
 	for _, r := range p.rows {
-		if r.verb != perhaps || r.step.Effect != engine.Changes || r.step.Object == "" {
+		if !r.isConditional || r.step.Effect != engine.Changes || r.step.Object == "" {
 			continue
 		}
-		_, objects, _ := strings.Cut(display.Count(2, r.step.Object), " ")
-		if deed := p.Say("%s %s", p.Text(r.step.Verb), p.Text(objects)); !slices.Contains(deeds, deed) {
+		if deed := p.Say("%s %s", p.Text(r.step.Verb), p.objects(r.step)); !slices.Contains(deeds, deed) {
 			deeds = append(deeds, deed)
 		}
 		hosts = append(hosts, r.hosts...)
@@ -65,7 +64,13 @@ func (p *planned) perhaps() string {
 		return ""
 	}
 	hosts = slices.DeleteFunc(slices.Clone(p.rep.Order), func(host string) bool { return !slices.Contains(hosts, host) })
-	return p.Say("Then it may also %s on %s, which is only known during the run.", p.and(deeds), p.Names(hosts, mostHosts))
+	return p.Say("It may also %s on %s.", p.and(deeds), p.Names(hosts, mostHosts))
+}
+
+// objects returns the plural of what a step changes, such as "files".
+func (p *planned) objects(step *engine.StepReport) string {
+	_, plural, _ := strings.Cut(display.Count(2, step.Object), " ")
+	return p.Text(plural)
 }
 
 // on names a single host, and counts several.
@@ -191,6 +196,12 @@ func (p *planned) text(r *row) string {
 	}
 	if where != "" {
 		text += " (" + where + ")"
+	}
+	switch {
+	case r.isConditional && r.step.DependsOn != "":
+		text = p.Say("%s, depending on step %s", text, display.Line(r.step.DependsOn))
+	case r.isConditional:
+		text = p.Say("%s, if needed", text)
 	}
 	if r.why != "" {
 		text += ": " + display.Line(p.Text(r.why))

@@ -133,6 +133,9 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 		for _, m := range regexp.MustCompile(`(?m)^ +message: (\w[^$\n]*; [^$\n]*)$`).FindAllSubmatch(src.Data, -1) {
 			messages[string(m[1])] = true
 		}
+		for _, title := range regexp.MustCompile(`- id: \w+\n +name: (.*)`).FindAllSubmatch(src.Data, -1) {
+			messages[string(title[1])] = true
+		}
 	}
 	translated := translations(t)
 	maps.DeleteFunc(errors, func(_ string, used bool) bool { return !used })

@@ -5,13 +5,13 @@ steps:
   # This step proves that each port serves the certificate on disk, and that
   # processes which read a certificate only once were started after it was written.
   - id: verify
-    name: use of the new certificates
+    name: that the new certificates are in use
     action: verify-certs
     with: {enabled: "${vars.verify_served}"}
     retry: {attempts: 15, delay: 2s}
 
   - id: verify_sans
-    name: names of the API server
+    name: the API server's SANs
     action: verify-sans
     when: len(vars.add_sans) + len(vars.remove_sans) > 0 && ("all" in vars.names || "apiserver" in vars.names) && vars.verify_served
     with: {add: "${vars.add_sans}", remove: "${vars.remove_sans}"}
@@ -29,7 +29,7 @@ steps:
     retry: {attempts: 5, delay: 2s}
 
   - id: result
-    name: expiry of all certificates
+    name: the expiry dates
     action: check-expiry
     with: {before: "${vars.renew_before}", missing: "${vars.missing}", final: true}
 
@@ -37,7 +37,7 @@ steps:
   # wrong on this master is reported with a fix, and does not cause a
   # rollback.
   - id: renewed_good
-    name: validity of the renewed ones
+    name: that the new certificates are valid
     action: assert
     with:
       that: >-

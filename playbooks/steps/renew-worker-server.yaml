@@ -19,6 +19,6 @@ steps:
     with: {components: [], node: true, within: 3m}
 
   - id: worker_result
-    name: expiry of the worker's certificates
+    name: the expiry dates
     action: check-expiry
     with: {before: "${vars.renew_before}", final: true}

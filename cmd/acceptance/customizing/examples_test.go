@@ -135,7 +135,7 @@ note "reload $3"
 	code, out, _ := runWithExamples(t, s, "plan")
 	require.Zero(t, code)
 	require.Contains(t, out, "write    /etc/haproxy/haproxy.cfg: different\n")
-	require.Contains(t, out, "perhaps  restart (step reload (haproxy)): its condition depends on step renew\n")
+	require.Contains(t, out, "  haproxy, depending on step renew\n")
 
 	s.Breaks(t, "keepalived", true)
 	code, out, calls := runWithExamples(t, s, "run", "--yes")
@@ -197,7 +197,7 @@ func TestCustomizationsOfHSM(t *testing.T) {
 
 	code, out, _ := runWithExamples(t, s, "plan")
 	require.Zero(t, code)
-	require.Contains(t, out, "perhaps  run (step sign) (on controller): its condition depends on step requests\n")
+	require.Contains(t, out, "  step sign (on controller), depending on step requests\n")
 	code, out, _ = runWithExamples(t, s, "run", "--yes")
 	require.Equal(t, 1, code)
 	require.Contains(t, out, "m1: sign on controller: sh -s "+requests+"/m1 ")

@@ -77,7 +77,7 @@ insert:
           - {include: steps/renew-others.yaml, as: other_hosts}
 
           - id: others_result
-            name: expiry of the listed certificates
+            name: the expiry dates
             action: check-expiry
             with: {before: "${vars.renew_before}", final: true, only_others: '${not ("workers" in host.groups)}'}
 
