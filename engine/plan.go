@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -181,6 +182,8 @@ type boundStep struct {
 	startChecker startChecker // the action with the arguments that are known before the run, or nil
 
 	stateKeeper stateKeeper // It is nil for most actions.
+
+	withoutRestarts func(context.Context, Probe) error // see useVerifier
 
 	mayRestart []string // see Restarter
 	isExcused  bool     // An earlier release has begun the run with arguments that a new run must not have.

@@ -69,12 +69,16 @@ func (x *execution) checkAllRestarts(ctx context.Context, plays []PlannedPlay) b
 	names := slices.DeleteFunc(x.plan.HostNames(), func(name string) bool {
 		h := x.hosts[name]
 		isLost := h.err != nil || h.conn == nil
-		return isLost || h.areRestartsChecked || slices.ContainsFunc(h.reports, (*StepReport).changesHost)
+		return isLost || slices.ContainsFunc(h.reports, (*StepReport).changesHost)
 	})
 
 	var mu sync.Mutex
 	toPrepare := map[string][]foreseenRestart{}
 	x.forEachHost(names, func(h *hostState) {
+		x.checkOmittedRestarts(ctx, plays, h)
+		if h.err != nil || h.areRestartsChecked {
+			return
+		}
 		restarts, sawAll := foreseeRestarts(ctx, x.stepsUpToLastRestart(plays, h))
 		h.areRestartsChecked = sawAll
 		mu.Lock()
@@ -107,8 +111,17 @@ type foreseenRestart struct {
 
 // stepsUpToLastRestart returns the steps that some plays have yet to run on a host, as far as they matter to a restart.
 func (x *execution) stepsUpToLastRestart(plays []PlannedPlay, h *hostState) []*stepRun {
-	var steps []*stepRun
-	end := 0
+	steps := x.remainingSteps(plays, h)
+	for i, s := range slices.Backward(steps) {
+		if s.step.startChecker(h.name) != nil {
+			return steps[:i+1]
+		}
+	}
+	return nil
+}
+
+// remainingSteps returns the steps that some plays have yet to run on a host, without those in finally.
+func (x *execution) remainingSteps(plays []PlannedPlay, h *hostState) (steps []*stepRun) {
 	for i := range plays {
 		play := &plays[i]
 		if !slices.Contains(play.Hosts(), h.name) || slices.Contains(play.ended, h.name) {
@@ -120,12 +133,9 @@ func (x *execution) stepsUpToLastRestart(plays []PlannedPlay, h *hostState) []*s
 				continue
 			}
 			steps = append(steps, &stepRun{execution: x, play: play, step: step, h: h, isForeseen: true})
-			if step.startChecker(h.name) != nil {
-				end = len(steps)
-			}
 		}
 	}
-	return steps[:end]
+	return steps
 }
 
 // startChecker returns the step's action as far as it is known, or nil if it checks no restart on the host.

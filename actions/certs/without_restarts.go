@@ -1,0 +1,63 @@
+package certs
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/hostio/age"
+	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/startinputs"
+	"certbook/actions/internal/model/refusal"
+	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// WithoutRestarts is called by the engine, which refuses a run that could only fail at this step.
+func (a *VerifyCerts) WithoutRestarts() func(context.Context, engine.Probe) error {
+	if !a.Enabled || !a.Fail || !a.Processes {
+		return nil
+	}
+	return a.refuseIfRestartIsRequired
+}
+
+func (a *VerifyCerts) refuseIfRestartIsRequired(ctx context.Context, p engine.Probe) error {
+	if inrun.Text(p, "restart") != "none" {
+		return nil
+	}
+	components := a.requiredRestarts(ctx, p)
+	if len(components) == 0 {
+		return nil
+	}
+	err := display.Errorf("restart=none prevents the required restart of %s, so the verification would fail",
+		strings.Join(components, ", "))
+	byHand := advice.Advice{
+		Text: display.Message("to skip the verification, and restart them yourself afterwards"),
+		Set:  "verify_served=false",
+	}
+	return refusal.Final(err, byHand)
+}
+
+// requiredRestarts returns the running components that will be older than a file that they read only at startup.
+func (a *VerifyCerts) requiredRestarts(ctx context.Context, p engine.Probe) (components []string) {
+	n, err := startinputs.ReadNode(ctx, p)
+	if err != nil {
+		return nil // The step reports this in its turn.
+	}
+	for _, component := range a.Components {
+		manifest, exists := n.Layout.Pods.Component(component)
+		running := n.Running.Of(component)
+		if !exists || len(running) == 0 {
+			continue
+		}
+		for _, read := range n.Layout.Reads(manifest) {
+			file, _ := n.Layout.File(read.Path)
+			isVerified := !read.Live && !n.Layout.Foreign(read.Path)
+			if isVerified && age.OfProcess(ctx, p, running[0].StartedAt, file) == age.Older {
+				components = append(components, component)
+			}
+		}
+	}
+	return slices.Compact(components)
+}
