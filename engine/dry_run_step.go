@@ -115,25 +115,27 @@ func (s *stepRun) endPending(ctx context.Context, dependsOn, reason string) {
 	s.endInPlan(ctx, StatusPending, Event{Kind: StepPending, Message: reason}, Result{})
 }
 
-// namedSubject returns the argument that has the tag "subject", or "" if the step has none, or it is not known yet.
-func (s *stepRun) namedSubject() string {
+// describeByArguments adds to the report of a pending step what the arguments with the tags subject and verb say.
+func (s *stepRun) describeByArguments(report *StepReport) {
 	action := s.action
 	if action == nil && !s.hasPendingArguments() {
 		action, _ = s.newAction() // The run reports an error, if the step's condition holds.
 	}
 	if action == nil {
-		return ""
+		return
 	}
 	arguments := reflect.Indirect(reflect.ValueOf(argumentsOf(action)))
 	if arguments.Kind() != reflect.Struct {
-		return ""
+		return
 	}
 	for field, value := range arguments.Fields() {
 		if field.Tag.Get("subject") == "true" {
-			return value.String()
+			report.Subject = value.String()
+		}
+		if verb := field.Tag.Get("verb"); verb != "" && !value.IsZero() {
+			report.Verb = verb
 		}
 	}
-	return ""
 }
 
 // hasPendingArguments reports whether an argument of the step needs a result that a plan does not have.

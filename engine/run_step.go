@@ -313,10 +313,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 	if status == StatusPending {
 		report.Restarts = s.step.bound(s.h.name).mayRestart
 		report.DependsOn = s.dependsOn
-		report.Subject = s.namedSubject()
-		if onlyReloads := s.step.spec.OnlyRestarts && report.Subject != "" && len(report.Restarts) == 0; onlyReloads {
-			report.Verb = display.Message("reload")
-		}
+		s.describeByArguments(report)
 	}
 	return report
 }

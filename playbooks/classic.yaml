@@ -16,7 +16,7 @@
 # use it unless you want exactly these steps.
 version: 1
 name: classic
-description: The classic procedure for renewing kubeadm certificates, with safety checks. Its former name, seed, still works.
+description: The classic procedure for renewing kubeadm certificates, with safety checks.
 
 include_vars: [vars/retention.yaml]
 
@@ -116,6 +116,7 @@ plays:
         with: {before: "${vars.renew_before}", missing: generate}
 
       - id: expiry_after
+        name: the expiry dates
         action: check-expiry
         with: {before: "${vars.renew_before}"}
 

@@ -30,7 +30,7 @@ func (a *VerifyCerts) refuseIfRestartIsRequired(ctx context.Context, p engine.Pr
 	if len(components) == 0 {
 		return nil
 	}
-	err := display.Errorf("restart=none prevents the required restart of %s, so the verification would fail",
+	err := display.Errorf("restart=none prevents the required restart of %s, so verify_served=true would fail the run",
 		strings.Join(components, ", "))
 	byHand := advice.Advice{
 		Text: display.Message("to skip the verification, and restart them yourself afterwards"),

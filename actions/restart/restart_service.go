@@ -21,7 +21,7 @@ import (
 type RestartService struct {
 	Name         string          `yaml:"name" subject:"true" required:"true" examples:"[kubelet, haproxy]" doc:"the unit, for example kubelet or kubelet.service"`
 	Reads        []string        `yaml:"reads" examples:"[[/etc/kubernetes/admin.conf]]" doc:"files (or patterns) that the service reads only at startup or on a reload"`
-	Reload       bool            `yaml:"reload" doc:"reload it instead, if it is running; the unit must have ExecReload"`
+	Reload       bool            `yaml:"reload" verb:"reload" doc:"reload it instead, if it is running; the unit must have ExecReload"`
 	Force        bool            `yaml:"force" doc:"restart it even if it was started after these files were written"`
 	DaemonReload bool            `yaml:"daemon_reload" default:"true" doc:"run 'systemctl daemon-reload' first"`
 	Optional     bool            `yaml:"optional" doc:"do nothing if the host has no such unit"`

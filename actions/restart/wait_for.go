@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"strings"
 
 	"certbook/actions/internal/hostio/lookup"
@@ -107,6 +108,9 @@ func (a *WaitFor) Apply(ctx context.Context, h engine.Host) error {
 	defer cancel()
 	err := node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
 		problem := a.problem(ctx, h)
+		if address, err := url.Parse(a.URL); err == nil && a.URL != "" && problem != "" {
+			problem = address.Redacted() + ": " + problem
+		}
 		return problem == "", problem, nil
 	})
 	a.succeeded = err == nil

@@ -91,9 +91,9 @@ type deed struct {
 }
 
 const (
-	fails  = "FAIL"     // the verb of steps that would fail
-	check  = "verify"   // the verb of steps that only look at the result of the changes
-	notNow = "postpone" // the verb of steps that leave a play to a later run
+	fails  = "FAIL"    // the verb of steps that would fail
+	check  = "verify"  // the verb of steps that only look at the result of the changes
+	notNow = "not now" // the verb of steps that leave a play to a later run
 )
 
 // disabled begins the reason of steps that an overlay disables.

@@ -101,6 +101,8 @@ type gaps struct {
 	untimed []string // They take an unknown time.
 	mayStop []string // They may also stop a service.
 
+	consequences []string // These steps depend on those in mayStop, so the same exception covers them.
+
 	// There is no estimate if the changes of the playbook itself are not known well enough.
 	isTimeUnknown, isDowntimeUnknown bool
 }
@@ -131,7 +133,10 @@ func (g *gaps) add(s *engine.StepReport) {
 		if lacksCost && changesHost(s) && !slices.Contains(g.mayStop, s.ID) {
 			g.mayStop = append(g.mayStop, s.ID)
 		}
-	case slices.Contains(g.mayStop, s.DependsOn): // The exception for that step covers its consequences.
+	case slices.Contains(g.mayStop, s.DependsOn), slices.Contains(g.consequences, s.DependsOn):
+		if !slices.Contains(g.consequences, s.ID) {
+			g.consequences = append(g.consequences, s.ID)
+		}
 	case changesHost(s):
 		g.isTimeUnknown = g.isTimeUnknown || lacksTime
 		g.isDowntimeUnknown = g.isDowntimeUnknown || lacksCost

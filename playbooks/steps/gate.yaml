@@ -8,6 +8,7 @@ steps:
   # or etcd is down already because of an expired certificate; other expired
   # certificates do not matter here.
   - id: gate
+    name: the cluster's health
     action: health-gate
     when: steps.expiry.api_expired == 0 && vars.restart != "none"
     retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}

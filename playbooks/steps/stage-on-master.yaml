@@ -3,6 +3,7 @@ version: 1
 description: Take a master or a host of etcd to the play's stage of a rotation, and prove it.
 steps:
   - id: gate
+    name: the cluster's health
     action: health-gate
     when: vars.restart != "none"
     with: {etcd_unit: '${(steps?.own_cas?.etcd_dir ?? "") != "" && "etcd-ca" in steps.course.names}'}
@@ -52,6 +53,7 @@ steps:
 
   # If nothing was restarted, the step restart has already made this proof.
   - id: verify
+    name: that the new certificates are in use
     action: verify-certs
     when: steps.restart.changed
     with: {enabled: "${vars.verify_served}"}

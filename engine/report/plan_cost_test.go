@@ -1,0 +1,47 @@
+package report_test
+
+import (
+	"testing"
+	"time"
+
+	"certbook/engine"
+	"certbook/engine/report"
+
+	"github.com/stretchr/testify/require"
+)
+
+func onOneMaster(steps ...*engine.StepReport) *engine.Report {
+	hosts := []string{"m1"}
+	rep := planReport(hosts, serially("p", "masters", hosts))
+	for _, step := range steps {
+		step.Play = "p"
+	}
+	rep.Steps["m1"] = steps
+	return rep
+}
+
+func TestEstimatesNameTheHooksThatTheyLeaveOut(t *testing.T) {
+	renew := &engine.StepReport{ID: "renew", Verb: "renew", Status: engine.StatusPlanned}
+	renew.Changes = []engine.Change{{Subject: "apiserver", Cost: api(time.Second)}}
+	for effect, downtime := range map[engine.Effect]string{
+		engine.Waits:   "The API stays up.",
+		engine.Changes: "The API stays up, unless it is stopped by step ours.",
+	} {
+		for status, changes := range map[engine.Status][]engine.Change{
+			engine.StatusPending: nil,
+			engine.StatusPlanned: {{Subject: "sleep 5m"}},
+		} {
+			hook := &engine.StepReport{ID: "ours", FromOverlay: true, Effect: effect, Status: status, Changes: changes}
+			summary, _ := report.Planned(onOneMaster(renew, hook))
+			require.Contains(t, summary, downtime+" This takes about 10 seconds, plus the time for step ours.")
+		}
+	}
+	summary, _ := report.Planned(onOneMaster(renew,
+		&engine.StepReport{ID: "ours", Status: engine.StatusPending, FromOverlay: true},
+		&engine.StepReport{ID: "pair", Status: engine.StatusPending, DependsOn: "ours"},
+		&engine.StepReport{ID: "kubelet", Status: engine.StatusPending, DependsOn: "pair"}))
+	require.Contains(t, summary, "unless it is stopped by step ours.")
+
+	summary, _ = report.Planned(onOneMaster(renew, &engine.StepReport{ID: "restart", Status: engine.StatusPending}))
+	require.Equal(t, "m1: renew apiserver.", summary, "the playbook's own restart is not known")
+}
