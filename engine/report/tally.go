@@ -82,7 +82,7 @@ func tallies(rep *engine.Report, s Style) []*tally {
 
 // verbOf returns what a step does to make one of its changes. To restore a host, it may have to remove a file.
 func verbOf(step *engine.StepReport, c engine.Change) string {
-	if step.Verb == "restore" && c.To == "removed" {
+	if step.Role == engine.RoleUndoesRun && c.To == "removed" {
 		return display.Message("remove")
 	}
 	return step.Verb

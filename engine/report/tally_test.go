@@ -10,7 +10,7 @@ import (
 )
 
 func TestSummaryNamesRemovalsAndRestarts(t *testing.T) {
-	undo := &engine.StepReport{Verb: "restore", Status: engine.StatusChanged}
+	undo := &engine.StepReport{Verb: "restore", Role: engine.RoleUndoesRun, Status: engine.StatusChanged}
 	undo.Done = []engine.Change{{Subject: "/old", To: "restored"}, {Subject: "/new", To: "removed"}}
 	restart := &engine.StepReport{Verb: "restart", Status: engine.StatusChanged}
 	restart.Done = []engine.Change{{Subject: "a"}, {Subject: "b"}, {Subject: "c"}, {Subject: "d"}, {Subject: "e"}}
