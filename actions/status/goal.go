@@ -52,7 +52,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		g.finish.Flags = advice.Join(append(g.finish.Flags.List(), doneFlags(rep)...)...)
 		g.finish.Text, g.needsFix = display.Message("undo by hand what the rollback cannot undo, then say so"), false
 	case origin.Undoes != "" && wayOut.Set != "":
-		g.finish.Set, g.finish.Text, g.needsFix = wayOut.Set, wayOut.Text, false
+		g.finish, g.needsFix = withVariables(g.finish, wayOut).After(wayOut.Text), false
 	case origin.Invocation.Playbook == rollbackPlaybook && gateRefused:
 		g.instead = g.finish.After(display.Message("or, if the run that you are rolling back has broken the cluster"))
 		g.instead.Set = "health_gate=false"
@@ -134,6 +134,19 @@ func again(in *engine.Invocation, scope advice.Scope, set ...string) advice.Advi
 	run.Set, run.Limit = advice.Join(set...), in.Limit
 	scope.Without = ""
 	return scope.Complete(run)
+}
+
+// withVariables returns a command with the variables of a way out, in place of the values that it had for them.
+func withVariables(command, wayOut advice.Advice) advice.Advice {
+	flags := command.Flags.List()
+	for i := len(flags) - 2; i >= 0; i-- {
+		if name, _, _ := strings.Cut(flags[i+1], "="); flags[i] == "--set" && wayOut.Variable(name) != "" {
+			flags = slices.Delete(flags, i, i+2)
+			i--
+		}
+	}
+	command.Set, command.Flags = wayOut.Set, advice.Join(flags...)
+	return command
 }
 
 // wayOutOf returns what an error says about another try, or the zero value.

@@ -11,7 +11,7 @@ import (
 
 func TestStatusKeepsTheEndOfOldCopies(t *testing.T) {
 	end := now.Add(240 * time.Hour)
-	said := "copies        of the old admin.conf expire on " + end.Format("2 Jan 2006, 15:04 UTC")
+	said := "copies        kubeconfigs copied from the old admin.conf expire on " + end.Format("2 Jan 2006, 15:04 UTC")
 	afterRenewal := func() *machine {
 		m, rep := newMachine(t), renewed()
 		done := &rep.Steps["m1"][0].Done[0]

@@ -22,7 +22,7 @@ var (
 	expiryInStatus = regexp.MustCompile(`first expiry +in [^(\n]*\(` + date + `(.*)`)
 	dueInStatus    = regexp.MustCompile(`renew again +from ` + date + `(.*)`)
 	validUntil     = regexp.MustCompile(`valid until ` + date + `(.*)`)
-	copiesExpire   = regexp.MustCompile(`admin\.conf expired? on ` + date + `(.*)`)
+	copiesExpire   = regexp.MustCompile(`admin\.conf (?:expired?|start(?:ed)? expiring) on ` + date + `(.*)`)
 
 	endInMetrics = regexp.MustCompile(`(?m)^x509_cert_not_after\{host="([^"]*)".*filepath="/([^"]*)".* (\d+)$`)
 	dueInMetrics = regexp.MustCompile(`(?m)^certbook_next_renewal_timestamp_seconds\S* (\d+)$`)
