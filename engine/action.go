@@ -126,6 +126,13 @@ type printer interface {
 	Printed() string
 }
 
+// leftoverIgnorer is an action whose Check could take what a failed Apply has left for a success.
+type leftoverIgnorer interface {
+	// IgnoreLeftovers is called before Check if the step was applied before, and has not succeeded. That was in an
+	// earlier try, or in the run that this one resumes.
+	IgnoreLeftovers()
+}
+
 // Result is what Check returns.
 type Result struct {
 	Changes  []Change // what differs from the desired state; Apply would change it

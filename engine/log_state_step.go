@@ -23,6 +23,7 @@ type loggedStep struct {
 
 	failed       bool // The step has failed its host by itself, not because its run ended.
 	uncertain    bool // Nobody saw its last Apply end, or its last Revert succeed.
+	unverified   bool // The step has not succeeded since it last began a change.
 	harmless     bool // see Event.Harmless
 	reverted     bool
 	wroteFiles   bool // see resume.History
@@ -122,6 +123,7 @@ func (op *loggedOperation) beginChange(s *loggedStep, e Event) {
 	s.failed = false
 	s.revertGaveUp = false
 	s.uncertain = true
+	s.unverified = true
 }
 
 // addWrittenFile records the hash that a file had before the step first wrote it.
@@ -145,6 +147,9 @@ func (op *loggedOperation) endStep(s *loggedStep, e Event) {
 	op.endChange(s, e)
 	if e.Kind != StepFailed || op.sawApplyEnd(s, e) {
 		s.uncertain = false
+	}
+	if e.Kind == StepOK || e.Kind == StepChanged {
+		s.unverified = false
 	}
 	s.ResultAt = op.eventNumber
 	s.failed = false

@@ -35,6 +35,7 @@ type earlierStep struct {
 	revertGaveUp  bool      // Reverting that has failed, and is not tried again.
 	workspace     string    // see PlannedStep
 	wasRolledBack bool      // The step has made changes, and none of them is left.
+	unverified    bool      // see loggedStep
 	digest        string
 	findings      []Finding
 }
@@ -107,6 +108,7 @@ func (e *earlierAttempts) addSteps(before *Past, play *PlannedPlay, decisions re
 				revertGaveUp:  logged.revertGaveUp,
 				workspace:     step.workspace,
 				wasRolledBack: logged.UndoneAt > 0 && len(logged.toRevert(step, host)) == 0,
+				unverified:    logged.unverified,
 				digest:        logged.digest,
 				findings:      logged.findings,
 			}

@@ -211,6 +211,12 @@ func (s *stepRun) actionIn(run string) (Action, error) {
 	if p, ok := action.(predictor); ok {
 		p.SeeLaterSteps(s.laterActions)
 	}
+	if ignorer, ok := action.(leftoverIgnorer); ok {
+		isRetry := s.intent != nil
+		if isRetry || s.plan.past.step(s.h.name, s.step.ID).unverified {
+			ignorer.IgnoreLeftovers()
+		}
+	}
 	return action, err
 }
 

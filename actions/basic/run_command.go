@@ -21,7 +21,7 @@ type RunCommand struct {
 	Argv        []string `yaml:"argv" command:"true" required:"true" examples:"[[systemctl, stop, haproxy]]" doc:"the program and its arguments, run without a shell"`
 	Env         []string `yaml:"env" examples:"[[LANG=C]]" doc:"additional environment variables, NAME=value"`
 	Stdin       string   `yaml:"stdin" secret:"true" examples:"[\"${vars.chat_token}\"]" doc:"standard input; never logged, so use it for secret variables"`
-	Creates     string   `yaml:"creates" examples:"[/etc/haproxy/client.pem]" doc:"a path that the command creates; if it exists, the command is not run"`
+	Creates     string   `yaml:"creates" examples:"[/etc/haproxy/client.pem]" doc:"a path that the command creates; if it exists before the first attempt, the command is not run"`
 	ReadOnly    bool     `yaml:"read_only" doc:"treat the command as a query that changes nothing"`
 	ChangedWhen string   `yaml:"changed_when" default:"true" doc:"an expression with rc, stdout and stderr: whether the command changed something; with read_only, whether the step counts as changed for others, which by default it does not"`
 	LogOutput   bool     `yaml:"log_output" doc:"the output is not secret: it is printed, logged and reported, and available to a resumed run"`
@@ -35,6 +35,8 @@ type RunCommand struct {
 	started bool // an attempt may have changed something
 	result  CommandResult
 	unknown map[string]language.Unknown // the outputs in result that are missing or truncated; nil before the first try
+
+	hasFailed bool // An attempt has not succeeded, so the path in Creates may be what it has left.
 
 	warnings []string // The first Check finds them.
 }
@@ -150,18 +152,16 @@ func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 		changed := a.result.Changed && a.ChangedWhen != "true" // which is the default
 		return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput(), Noticed: changed}, err
 	}
-	if a.Creates != "" {
+	mustRunAgain := a.hasFailed && !a.ran
+	if a.Creates != "" && !mustRunAgain {
 		files, err := p.ReadFiles(ctx, a.Creates)
 		if err != nil {
 			return engine.Result{}, err
 		}
-		if wasTried := a.unknown != nil; len(files) > 0 && !wasTried {
+		if len(files) > 0 && !a.ran {
 			return engine.Result{Outputs: a.result, Unknown: notRunOutputs(a.step), Public: true}, nil
 		}
-		if len(files) > 0 {
-			return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput(), Unchanged: a.ran && !a.result.Changed, Warnings: a.warnings}, nil
-		}
-		if a.ran {
+		if len(files) == 0 && a.ran {
 			return engine.Result{}, fmt.Errorf("%s: the command ran, but did not create %s", a.command(), a.Creates)
 		}
 	}
@@ -179,11 +179,28 @@ func (a *RunCommand) Apply(ctx context.Context, h engine.Host) error {
 	a.started = a.started || !ok || !exit.NotStarted
 	a.absent = !a.started
 	if err != nil {
-		return err
+		a.hasFailed = true
+		return a.withLeftover(ctx, h, err)
 	}
 	a.ran = true
 	return nil
 }
+
+// withLeftover adds to the error of the command that it has left the path in Creates. A new run cannot tell that
+// from the work of a command that has succeeded.
+func (a *RunCommand) withLeftover(ctx context.Context, p engine.Probe, failure error) error {
+	if a.Creates == "" {
+		return failure
+	}
+	files, err := p.ReadFiles(ctx, a.Creates)
+	if err != nil || len(files) == 0 {
+		return failure
+	}
+	return display.Errorf("%w; it has left %s, and while that exists, a new run skips the command", failure, a.Creates)
+}
+
+// IgnoreLeftovers makes the command run even if the path in Creates exists.
+func (a *RunCommand) IgnoreLeftovers() { a.hasFailed = true }
 
 // Repeat implements engine.Repeater.
 func (a *RunCommand) Repeat() engine.Repeat {

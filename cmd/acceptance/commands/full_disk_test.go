@@ -47,7 +47,7 @@ plays:
   hosts: all
   steps:
   - {id: first, action: run-command, with: {argv: [touch, first], creates: /first}}
-  - {id: fill, action: run-command, with: {argv: [sh, -c, 'touch filled; cat /dev/zero >runs/full; true'], creates: /filled}}
+  - {id: fill, action: run-command, with: {argv: [sh, -c, 'mkdir filled && cat /dev/zero >runs/full; true'], creates: /filled}}
   - {id: second, action: run-command, with: {argv: [touch, second], creates: /second}}
 - name: two
   hosts: all
