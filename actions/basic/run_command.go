@@ -67,6 +67,9 @@ their output are pending.
 A rollback cannot undo a command, and the run then needs manual attention, unless the
 step has undo or harmless.
 
+A process that the command starts in the background keeps running. Redirect its
+output, or the step waits some seconds and then closes that output.
+
 In the sandbox, the command is confined to the files of its simulated node. Where
 the kernel does not allow that, the plan says that it acts on this machine.
 

@@ -17,6 +17,8 @@ type input struct {
 	io.Reader
 	size     int64 // in bytes
 	isSecret bool  // the input or the program's output may have a private key, see sealed.go
+
+	mayLeaveProcess bool // A playbook names the program, so it may leave a process in the background.
 }
 
 // contentOf returns the content of a file as input. Any file may be a key, in any format.
@@ -26,7 +28,7 @@ func contentOf(data []byte) input {
 
 // commandInput returns the input of a command. sudo may log it, unless it seems to have a secret.
 func (h *Host) commandInput(c engine.Command) input {
-	in := input{Reader: bytes.NewReader(c.Stdin), size: int64(len(c.Stdin))}
+	in := input{Reader: bytes.NewReader(c.Stdin), size: int64(len(c.Stdin)), mayLeaveProcess: c.Confined}
 	if in.size > 0 && h.mayLogStreams() {
 		_, secrets := schema.Scrub("", string(c.Stdin))
 		in.isSecret = secrets > 0 || len(c.Mask) > 0
@@ -99,7 +101,7 @@ func shellLine(argv, env []string, how effect) string {
 	if how == reads && len(env) == 0 {
 		return "watch_input; " + quote(scriptWords(argv)) + " </dev/null"
 	}
-	return quote(wrap(argv, env, 0, "", false))
+	return quote(wrap(argv, env, 0, "", ""))
 }
 
 // capture receives the output of one program.
@@ -148,8 +150,7 @@ func (h *Host) inSession(ctx context.Context, argv, env []string, stdin input, s
 		}
 		return h.transport.run(ctx, p)
 	}
-	p.keepStdinOpen = true
-	return h.open(ctx, wrap(argv, env, stdin.size, h.actAs, true), p)
+	return h.runWrapped(ctx, argv, env, stdin.size, p)
 }
 
 // runDialog runs a long-lived constant script, and passes it what is received from

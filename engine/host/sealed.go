@@ -31,6 +31,9 @@ const (
 	sealedFirstLine = "sealed\n" // precedes the program's input
 	publicKeySize   = 91         // in bytes, of a P-256 key as DER
 	statusSize      = len("status 000")
+
+	// A newline follows the host's key, because markerFilter would hold back the end of some keys.
+	headerSize = publicKeySize + 1
 )
 
 // mayLogStreams reports whether commands run through a program that can log their input and output.
@@ -47,10 +50,11 @@ func (h *Host) inSealedSession(ctx context.Context, argv, env []string, stdin in
 		return -1, err
 	}
 	publicPEM := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public})
-	argv = slices.Concat([]string{"sh", "-c", sealedScript, "sh", string(publicPEM)}, argv)
+	mayLeaveProcess := strconv.FormatBool(stdin.mayLeaveProcess)
+	argv = slices.Concat([]string{"sh", "-c", sealedScript, "sh", string(publicPEM), mayLeaveProcess}, argv)
 
 	output := &sealedOutput{key: key, to: stdout, encrypt: make(chan cipher.Stream, 1)}
-	p := process{stdout: output, stderr: stderr, isolated: h.actAs != "", keepStdinOpen: true}
+	p := process{stdout: output, stderr: stderr, isolated: h.actAs != ""}
 	p.feed = func(w io.Writer, done <-chan struct{}) error {
 		select {
 		case stream := <-output.encrypt:
@@ -61,7 +65,7 @@ func (h *Host) inSealedSession(ctx context.Context, argv, env []string, stdin in
 		return nil
 	}
 	size := int64(len(sealedFirstLine)) + stdin.size
-	code, err := h.open(ctx, wrap(argv, env, size, h.actAs, true), p)
+	code, err := h.runWrapped(ctx, argv, env, size, p)
 	if err != nil || code != 0 { // The script has not run, or has failed itself.
 		return code, err
 	}
@@ -88,9 +92,9 @@ type sealedOutput struct {
 }
 
 func (o *sealedOutput) Write(p []byte) (int, error) {
-	keyLength := min(len(p), publicKeySize-len(o.hostKey))
+	keyLength := min(len(p), headerSize-len(o.hostKey))
 	o.hostKey = append(o.hostKey, p[:keyLength]...)
-	if len(o.hostKey) < publicKeySize {
+	if len(o.hostKey) < headerSize {
 		return len(p), nil
 	}
 	if o.decrypt == nil {
@@ -109,7 +113,7 @@ func (o *sealedOutput) Write(p []byte) (int, error) {
 
 // agree derives the ciphers for both directions from the host's public key.
 func (o *sealedOutput) agree() error {
-	parsed, err := x509.ParsePKIXPublicKey(o.hostKey)
+	parsed, err := x509.ParsePKIXPublicKey(o.hostKey[:publicKeySize])
 	if err != nil {
 		return err
 	}

@@ -251,12 +251,27 @@ func (r *remote) session(ctx context.Context, line string, p process) (int, erro
 		p.writeStdin(ctx, w, done)
 	}()
 	stop := context.AfterFunc(ctx, func() { endSession(s, done) })
+	go closeAfterExit(s, p.exited, done)
 	err = s.Wait()
 	stop()
 	close(done)
 	s.Close()
 	<-fed
 	return r.status(err)
+}
+
+// closeAfterExit closes a session that a background process keeps open after its program has exited.
+func closeAfterExit(s *ssh.Session, exited, done <-chan struct{}) {
+	select {
+	case <-done:
+		return
+	case <-exited:
+	}
+	select {
+	case <-done:
+	case <-time.After(grace):
+		s.Close()
+	}
 }
 
 // endSession gives the wrapper time to end its program, after it has seen the end of

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// grace is the time between asking a program to exit and killing it.
+// grace is the time between asking a program to exit and killing it. After it has exited, its background
+// processes may print for as long.
 const grace = 5 * time.Second
 
 // transport starts programs on a machine, and connects to addresses from it.
@@ -35,6 +36,8 @@ type process struct {
 	isolated      bool     // the program must not have access to the terminal or the keys of this process
 	stdout        io.Writer
 	stderr        io.Writer
+
+	exited <-chan struct{} // It is closed when the program has exited, and may be nil; see background.go.
 }
 
 // writeStdin feeds the program's standard input and closes it. done is closed when the

@@ -18,9 +18,9 @@ func readyArg(printsReady bool) string {
 	return ""
 }
 
-// wrap returns the argv that runs argv through wrapScript.
-func wrap(argv, env []string, stdinSize int64, user string, printsReady bool) []string {
-	w := []string{"sh", "-c", wrapScript, "sh", readyArg(printsReady), strconv.FormatInt(stdinSize, 10), user}
+// wrap returns the argv that runs argv through wrapScript. Without an exitWord, that prints no markers.
+func wrap(argv, env []string, stdinSize int64, user, exitWord string) []string {
+	w := []string{"sh", "-c", wrapScript, "sh", exitWord, strconv.FormatInt(stdinSize, 10), user}
 	w = append(w, env...)
 	w = append(w, "--")
 	return append(w, argv...)

@@ -5,7 +5,8 @@
 #
 # It keeps watching standard input, which ends if the connection is lost or the other side closes
 # it, and then ends the program. After printing that it is running (SAY, ready.sh) it waits for the
-# word go, so that a command that was cancelled by then never starts.
+# word go, so that a command that was cancelled by then never starts. After the program has exited, it
+# prints SAY as a marker; see background.go.
 #
 # The left side of the pipe is the watcher. It prints its process ID, so that the right side can end
 # it with SIGPIPE, the only signal that no shell reports. If PROGRAM runs as a user (USER), the
@@ -14,7 +15,7 @@
 . ./end.sh
 
 [ -z "$1" ] || read -r _ || exit 125
-n=$2 user=$3 mark=
+exit_word=$1 n=$2 user=$3 mark=
 [ -n "$user" ] || read -r mark </proc/sys/kernel/random/uuid
 shift 3
 . ./environment.sh
@@ -49,3 +50,9 @@ exec 3<&0
 	kill -s PIPE "$watcher"
 	exit $code
 }
+code=$?
+if [ -n "$exit_word" ]; then
+	printf '\001%s' "$exit_word"
+	printf '\001%s' "$exit_word" >&2
+fi
+exit $code
