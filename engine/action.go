@@ -20,6 +20,9 @@ import (
 // check yet, a plan shows the string that has subject:"true", and the tag verb of an argument that is set.
 // A field is a string, bool, int, float64, schema.Duration or
 // schema.Value, or a slice, map or struct of these.
+//
+// A duration for which the action waits has the tag waits, with how often it may do so in one try. The default timeout
+// of the step grows by that much. An action that waits once for each item of a list names a generous number.
 type Action interface {
 	// Check compares the host with the desired state. It only gets a Probe and changes
 	// nothing. If the Result has no Changes, nothing needs to be done. An action

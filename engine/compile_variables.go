@@ -67,6 +67,9 @@ func (b *builder) newInventoryHost(name string) inventoryHost {
 	if host.address == "" {
 		host.address = name
 	}
+	if limit := b.Inventory.SSHOf(name).CommandTimeout; limit != nil {
+		host.commandTimeout = limit.Std()
+	}
 	var sources strings.Builder
 	if len(entry.Vars) > 0 {
 		fmt.Fprintf(&sources, "host %q", name)

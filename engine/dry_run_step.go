@@ -29,9 +29,9 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 		return
 	}
 	checking := ctx
-	if s.step.Timeout > 0 {
+	if timeout := s.timeout(action); timeout > 0 {
 		var cancel context.CancelFunc
-		checking, cancel = context.WithTimeout(ctx, s.step.Timeout)
+		checking, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
 	probe := &planProbe{Probe: s.recorder(), unresponsive: &s.machine().unresponsive, now: s.Now}

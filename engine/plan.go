@@ -73,6 +73,8 @@ type PlannedHost struct {
 
 	GetsSecret bool // a step passes it a secret, possibly one of another host
 
+	commandTimeout time.Duration // It is 0 unless the inventory sets a limit.
+
 	address  string
 	excluded bool // --limit excludes the host.
 

@@ -184,7 +184,11 @@ func (s *stepRun) rollbackOf(a *appliedStep) Rollback {
 
 // revert undoes what a step has done on the host, and logs how that has ended.
 func (s *stepRun) revert(ctx context.Context, a *appliedStep) error {
-	ctx, cancel := context.WithTimeout(ctx, max(s.step.Timeout, rollbackTimeout))
+	action := a.action
+	if action == nil {
+		action, _ = s.earlierAction(a.earlier) // revertAllAttempts reports the error.
+	}
+	ctx, cancel := context.WithTimeout(ctx, max(s.timeout(action), rollbackTimeout))
 	defer cancel()
 	onlyThisStep := !s.reverting
 	s.event(Event{Kind: StepReverting, Tolerated: onlyThisStep})

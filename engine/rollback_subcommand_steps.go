@@ -67,14 +67,15 @@ func (s *stepRun) newUndoAction(attempts []Attempt) (Action, error) {
 		change.Why = command.UndoLine()
 	}
 	undo := func(ctx context.Context, h Host) error { return s.revertEarlierAttempts(ctx, h, action, attempts) }
-	return &undoAction{change: change, undo: undo}, err
+	return &undoAction{original: action, change: change, undo: undo}, err
 }
 
 // undoAction undoes a step, once.
 type undoAction struct {
-	change Change
-	undo   func(context.Context, Host) error
-	done   bool
+	original Action
+	change   Change
+	undo     func(context.Context, Host) error
+	done     bool
 }
 
 // Check implements Action.

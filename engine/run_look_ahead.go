@@ -139,9 +139,9 @@ func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error
 	if isQuery := ok && querier.QueryLine() != ""; isQuery || bound.effect == Waits || s.step.On != "" {
 		return nil, errUnknown
 	}
-	if s.step.Timeout > 0 {
+	if timeout := s.timeout(action); timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.step.Timeout)
+		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
 	s.action = action

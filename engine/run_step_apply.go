@@ -149,9 +149,10 @@ func (s *stepRun) doubtAboutProblems(ctx context.Context, res Result) error {
 // checkAndApply is one try of a step: it runs Check, and if there are changes, makes and verifies them.
 // applied says whether this or an earlier try has called Apply.
 func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied bool, res Result, err error) {
-	if s.step.Timeout > 0 {
+	timeout := s.timeout(action)
+	if timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.step.Timeout)
+		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
 	defer func() {
@@ -159,7 +160,7 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 			err = fmt.Errorf("internal error in action %s: %v", s.step.Action, p)
 		}
 		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			err = &timeoutError{s.step.Timeout, err}
+			err = &timeoutError{timeout, err}
 		}
 	}()
 	ctx = s.reportWaiting(ctx)

@@ -56,6 +56,9 @@ func (s *Steps) unmarshal(d *Decoder, v Value) {
 		default:
 			var step Step
 			d.Decode(item, &step)
+			if timeout, isSet := item.lookup("timeout"); isSet && !timeout.IsNull() {
+				step.TimeoutPos = timeout.Pos()
+			}
 			*s = append(*s, step)
 		}
 	}

@@ -302,7 +302,7 @@ func (s *Step) patch(p StepPatch, d *Diagnostics) {
 		s.Retry = p.Retry.To
 	}
 	if p.Timeout != nil {
-		s.Timeout = *p.Timeout
+		s.Timeout, s.TimeoutPos = *p.Timeout, p.ID.Pos
 	}
 	if p.OnError != "" {
 		s.OnError = p.OnError

@@ -25,7 +25,7 @@ type HTTPRequest struct {
 	call
 	Status   []int           `yaml:"status" examples:"[[200, 404]]" doc:"status codes that mean success; any 2xx by default; undo accepts both"`
 	CA       string          `yaml:"ca" examples:"[/etc/ssl/certs/our-ca.pem]" doc:"a CA bundle on the controller for verifying the server; by default the system's CAs"`
-	Within   schema.Duration `yaml:"within" default:"10s" doc:"timeout for each attempt"`
+	Within   schema.Duration `yaml:"within" default:"10s" waits:"1" doc:"timeout for each attempt"`
 	Undo     *call           `yaml:"undo" secret:"true" doc:"the request that undoes this one: url, method, headers and body; a rollback sends it, even if this one failed"`
 	Harmless bool            `yaml:"harmless" doc:"the request needs no undo; see harmless of run-command"`
 

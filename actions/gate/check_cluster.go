@@ -21,7 +21,7 @@ import (
 // CheckCluster reports nodes, requests and etcd members that have not recovered with the
 // control plane.
 type CheckCluster struct {
-	Within      schema.Duration `yaml:"within" default:"1m" doc:"how long to wait for nodes to report again"`
+	Within      schema.Duration `yaml:"within" default:"1m" waits:"1" doc:"how long to wait for nodes to report again"`
 	SkipServing bool            `yaml:"skip_serving" doc:"leave kubelet serving CSRs to approve-kubelets"`
 
 	waited           bool

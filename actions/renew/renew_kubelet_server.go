@@ -25,7 +25,7 @@ import (
 // RenewKubeletServer has the kubelet regenerate its own serving certificate.
 type RenewKubeletServer struct {
 	Before schema.Duration `yaml:"before" default:"30d" doc:"regenerate the certificate if it expires within this time"`
-	Wait   schema.Duration `yaml:"wait" default:"2m" doc:"how long to wait until the kubelet is healthy and serves the new certificate"`
+	Wait   schema.Duration `yaml:"wait" default:"2m" waits:"4" doc:"how long to wait until the kubelet is healthy and serves the new certificate"`
 
 	OnlyRemove bool `yaml:"only_remove" doc:"only move aside a damaged pair, or that of another node; a later step must restart the kubelet"`
 

@@ -28,8 +28,8 @@ type RestartContainer struct {
 	All          bool            `yaml:"all" doc:"also restart components that reload changed files by themselves: etcd, and kube-apiserver from 1.26.2"`
 	Others       bool            `yaml:"others" doc:"then also restart other running static pods, such as kube-vip, that are older than a kubeconfig or certificate that they read"`
 	Force        bool            `yaml:"force" doc:"also restart components that were started after their files were written"`
-	Grace        schema.Duration `yaml:"grace" default:"5s" doc:"with the container method: how long a container may take to stop before it is killed (at least 30s for etcd); an API server finishes its requests quickly, but waits for watches the whole time"`
-	Wait         schema.Duration `yaml:"wait" default:"3m" doc:"how long to wait until a new container is healthy"`
+	Grace        schema.Duration `yaml:"grace" default:"5s" waits:"12" doc:"with the container method: how long a container may take to stop before it is killed (at least 30s for etcd); an API server finishes its requests quickly, but waits for watches the whole time"`
+	Wait         schema.Duration `yaml:"wait" default:"3m" waits:"24" doc:"how long to wait until a new container is healthy"`
 	MemoryBefore schema.Duration `yaml:"memory_before" default:"30d" doc:"also restart kube-apiserver if its loopback certificate expires within this time, or before the next renewal (this long before the certificates on disk expire); 0 disables the check"`
 	Alone        bool            `yaml:"alone" doc:"the run covers only this node: if its etcd is waiting for other members, restart without waiting"`
 

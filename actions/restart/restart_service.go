@@ -26,7 +26,7 @@ type RestartService struct {
 	DaemonReload bool            `yaml:"daemon_reload" default:"true" doc:"run 'systemctl daemon-reload' first"`
 	Optional     bool            `yaml:"optional" doc:"do nothing if the host has no such unit"`
 	HealthURL    string          `yaml:"health_url" examples:"[\"http://127.0.0.1:8080/healthz\"]" doc:"an http or https URL that must return 200 afterwards, requested from the host; for the kubelet the default is taken from its configuration"`
-	Wait         schema.Duration `yaml:"wait" default:"2m" doc:"how long to wait until the service is active and healthy"`
+	Wait         schema.Duration `yaml:"wait" default:"2m" waits:"3" doc:"how long to wait until the service is active and healthy"`
 
 	follows bool      // A rollback has changed the files again.
 	done    operation // It is what systemctl has last done for the step, or "".

@@ -21,7 +21,7 @@ type WaitReady struct {
 	Components []string        `yaml:"components" default:"[etcd, kube-apiserver, kube-controller-manager, kube-scheduler]" doc:"components on this host; those without a manifest here are skipped"`
 	URLs       []string        `yaml:"urls" examples:"[[\"https://127.0.0.1:8443/readyz\"]]" doc:"additional http or https URLs, requested from the host; their certificates are not verified"`
 	Node       bool            `yaml:"node" doc:"also wait until this host's kubelet reports to the API server, which is checked with the kubelet's own certificate"`
-	Within     schema.Duration `yaml:"within" default:"3m" doc:"how long to wait"`
+	Within     schema.Duration `yaml:"within" default:"3m" waits:"2" doc:"how long to wait"`
 	Alone      bool            `yaml:"alone" doc:"the run covers only this node: if its etcd is waiting for other members, report that without waiting"`
 
 	missesOthers bool

@@ -16,7 +16,7 @@ import (
 
 // restartEtcd restarts the units of etcd that have read an older CA.
 type restartEtcd struct {
-	Wait schema.Duration `yaml:"wait" default:"3m" doc:"how long to wait until etcd can tolerate losing this member, and until it is healthy again"`
+	Wait schema.Duration `yaml:"wait" default:"3m" waits:"4" doc:"how long to wait until etcd can tolerate losing this member, and until it is healthy again"`
 
 	restarted []string // the names of the units
 }

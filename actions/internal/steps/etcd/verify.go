@@ -18,7 +18,7 @@ import (
 // verifyEtcd waits for the proof that a host's store is in use.
 type verifyEtcd struct {
 	Process bool            `yaml:"process" default:"true" doc:"the unit must also be newer than ca.pem, which it reads only once"`
-	Within  schema.Duration `yaml:"within" default:"3m" doc:"how long to wait"`
+	Within  schema.Duration `yaml:"within" default:"3m" waits:"1" doc:"how long to wait"`
 }
 
 // VerifySpec describes the action verify-etcd-certs.

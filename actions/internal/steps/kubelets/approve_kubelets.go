@@ -23,7 +23,7 @@ import (
 // approveKubelets approves the requests that are exactly their node's.
 type approveKubelets struct {
 	Kubelets []kubelet       `yaml:"kubelets" required:"true" examples:"[[{host: w1, node: node-w, names: [node-w, 10.0.0.7]}]]" doc:"the outputs of read-kubelet on all hosts"`
-	Wait     schema.Duration `yaml:"wait" default:"2m" doc:"how long to wait until the kubelets serve their new certificates"`
+	Wait     schema.Duration `yaml:"wait" default:"2m" waits:"1" doc:"how long to wait until the kubelets serve their new certificates"`
 
 	run      string
 	layout   kube.Layout

@@ -14,7 +14,7 @@ import (
 // reloadOthers has services load their certificates, and proves that they have.
 type reloadOthers struct {
 	List
-	Wait      schema.Duration `yaml:"wait" default:"1m" doc:"how long to wait for a service to serve its new certificate"`
+	Wait      schema.Duration `yaml:"wait" default:"1m" waits:"100" doc:"how long to wait for a service to serve its new certificate"`
 	CAChanged bool            `yaml:"ca_changed" doc:"another step may have changed a file that is a ca_copy; reload its service unless Certbook knows that it has the current one"`
 
 	done     []engine.Change

@@ -26,7 +26,7 @@ type renewOthers struct {
 	Validity schema.Lifetime `yaml:"validity" examples:"[365d]" doc:"default validity of new certificates; 0 keeps the old validity"`
 	Exchange string          `yaml:"exchange" default:"certbook-requests/${host.name}" doc:"the directory on the controller for external CSRs and signed certificates"`
 	Reload   bool            `yaml:"reload" default:"true" doc:"if false, leave reloading to a later reload-other-certs step"`
-	Wait     schema.Duration `yaml:"wait" default:"1m" doc:"how long to wait for a service to serve its new certificate"`
+	Wait     schema.Duration `yaml:"wait" default:"1m" waits:"100" doc:"how long to wait for a service to serve its new certificate"`
 
 	Rotations []pki.Rotation `yaml:"rotations" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation; if set, expiry dates trigger no renewal"`
 	Stage     string         `yaml:"stage" default:"sign" enum:"trust|sign|drop" doc:"the stage of these rotations"`

@@ -24,7 +24,7 @@ import (
 
 // publishCA puts this master's CA into the ConfigMap from which joining nodes take it.
 type publishCA struct {
-	Within schema.Duration `yaml:"within" default:"2m" doc:"how long to wait until kube-controller-manager distributes the CA to pods"`
+	Within schema.Duration `yaml:"within" default:"2m" waits:"1" doc:"how long to wait until kube-controller-manager distributes the CA to pods"`
 }
 
 // PublishCASpec describes the action publish-ca.

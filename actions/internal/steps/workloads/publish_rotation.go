@@ -22,7 +22,7 @@ import (
 type publishRotation struct {
 	Rotations []pki.Rotation  `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation"`
 	Stage     string          `yaml:"stage" required:"true" enum:"trust|sign|drop" doc:"the stage that all control-plane nodes have reached"`
-	Within    schema.Duration `yaml:"within" default:"3m" doc:"how long to wait until the control plane has distributed the change to pods"`
+	Within    schema.Duration `yaml:"within" default:"3m" waits:"3" doc:"how long to wait until the control plane has distributed the change to pods"`
 
 	BeforeRestart bool `yaml:"before_restart" doc:"the stage has changed the control plane's files, but you have not restarted the components yet"`
 }

@@ -18,7 +18,7 @@ import (
 // rollPods replaces pods that have read the CA before it was extended.
 type rollPods struct {
 	Namespaces []string        `yaml:"namespaces" default:"[kube-system]" doc:"where workloads are rolled; pods elsewhere are reported"`
-	Wait       schema.Duration `yaml:"wait" default:"10m" doc:"how long a workload may make no progress"`
+	Wait       schema.Duration `yaml:"wait" default:"10m" waits:"1000" doc:"how long a workload may make no progress"`
 	Rotated    []string        `yaml:"rotated" examples:"[[ca]]" doc:"the rotated key pairs; if set, pods are compared with the time of publish-rotation, not publish-ca"`
 	Require    bool            `yaml:"require" doc:"fail if such pods remain, except those in leave_out"`
 	Ahead      bool            `yaml:"ahead" doc:"before a rotation begins: roll nothing, and fail if pods would remain"`

@@ -28,7 +28,7 @@ type updateCopies struct {
 	Update    []string        `yaml:"update" examples:"[[kube-system/calico-etcd-secrets]]" doc:"the objects to update, as NAMESPACE/NAME, with * for any text"`
 	LeaveOut  []string        `yaml:"leave_out" examples:"[[\"shop/*\"]]" doc:"objects and pods that may stop working, in the same form, and nodes whose pods may"`
 	Roll      bool            `yaml:"roll" default:"true" doc:"roll the workloads that use an updated object"`
-	Wait      schema.Duration `yaml:"wait" default:"10m" doc:"how long a workload may make no progress"`
+	Wait      schema.Duration `yaml:"wait" default:"10m" waits:"1000" doc:"how long a workload may make no progress"`
 
 	workspace engine.Workspace
 	copies    []caCopy // Check has found these.
