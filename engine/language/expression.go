@@ -143,6 +143,7 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 	names := &nameChecker{Scope: in, text: text, at: at, d: d, elements: elements{}, e: &Expression{Text: text, code: text, Pos: at(0), roots: map[string]bool{}, Members: map[string]bool{}}}
 	ast.Walk(&tree.Node, &names.optional)
 	ast.Walk(&tree.Node, names.elements)
+	ast.Walk(&tree.Node, optionalKeys{names})
 	ast.Walk(&tree.Node, names)
 	if names.failed {
 		return nil
