@@ -120,7 +120,8 @@ func (a *RunCommand) compile(text string) (*vm.Program, error) {
 	if known, ok := programs.Load(text); ok {
 		return known.(*vm.Program), nil
 	}
-	program, err := expr.Compile(text, expr.Env(map[string]any{"rc": 0, "stdout": "", "stderr": ""}), expr.AsBool())
+	names := expr.Env(map[string]any{"rc": 0, "stdout": "", "stderr": ""})
+	program, err := language.CompileProgram(text, names, expr.AsBool())
 	if err == nil {
 		programs.Store(text, program)
 	}

@@ -162,7 +162,7 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 		expr.DisableBuiltin("duration"), expr.Function("duration", duration, new(func(string) time.Duration)),
 		expr.DisableBuiltin("fromJSON"), expr.Function("fromJSON", fromJSON, new(func(string) any)),
 	}, options...)
-	program, err := expr.Compile(text, append([]expr.Option{expr.Env(names.usedTypes())}, names.e.options...)...)
+	program, err := CompileProgram(text, append([]expr.Option{expr.Env(names.usedTypes())}, names.e.options...)...)
 	if err != nil {
 		addExpressionError(err, text, at, in, d)
 		return nil

@@ -40,7 +40,7 @@ func (e *Expression) checkUnknownOutputs(env map[string]any) error {
 		}
 		return result, problem
 	}
-	program, err := expr.Compile(e.code, slices.Concat(e.options, []expr.Option{
+	program, err := CompileProgram(e.code, slices.Concat(e.options, []expr.Option{
 		expr.Function(checkFunction, check), expr.Patch(outputChecker{e.optionalReads()}), expr.MaxNodes(0), expr.AsAny(),
 	})...)
 	if err != nil {
