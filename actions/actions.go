@@ -20,6 +20,7 @@ import (
 	"certbook/actions/external"
 	"certbook/actions/files"
 	"certbook/actions/gate"
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/diagnosis"
 	"certbook/actions/internal/steps/ca"
@@ -123,14 +124,14 @@ func Registry(c Context) engine.Registry {
 		"prune-kept":  c.recording(replaced.PruneKeptSpec()),   // removes old backups, which contain private keys
 
 		// New certificates.
-		"renew-certs":          replaced.Saving(renewal.For(renew.RenewCertsSpec())),         // runs the host's kubeadm on copies
-		"gen-kubeconfig":       replaced.Saving(renewal.For(renew.GenKubeconfigSpec())),      // replaces a kubeconfig that is missing or has the wrong certificate
-		"renew-kubelet-server": replaced.Saving(renew.RenewKubeletServerSpec()),              // renews kubelet.crt, which kubeadm does not
-		"restore-worker":       replaced.Saving(renewal.For(renew.RestoreWorkerSpec())),      // makes the lost and damaged files of a worker again
-		"request-certs":        external.RequestCertsSpec(),                                  // writes requests for an external CA
-		"sign-certs":           external.SignCertsSpec(),                                     // signs them on the host that has the CA's key
-		"install-certs":        replaced.Saving(external.InstallCertsSpecFor(renewal)),       // installs what was signed
-		"copy-file":            replaced.Saving(c.recording(files.CopyFileSpec(c.Exchange))), // copies admin.conf to users' kubeconfigs
+		"renew-certs":          replaced.Saving(renewal.For(renew.RenewCertsSpec())),   // runs the host's kubeadm on copies
+		"gen-kubeconfig":       replacing(renewal.For(renew.GenKubeconfigSpec())),      // replaces a kubeconfig that is missing or has the wrong certificate
+		"renew-kubelet-server": replacing(renew.RenewKubeletServerSpec()),              // renews kubelet.crt, which kubeadm does not
+		"restore-worker":       replacing(renewal.For(renew.RestoreWorkerSpec())),      // makes the lost and damaged files of a worker again
+		"request-certs":        external.RequestCertsSpec(),                            // writes requests for an external CA
+		"sign-certs":           external.SignCertsSpec(),                               // signs them on the host that has the CA's key
+		"install-certs":        replacing(external.InstallCertsSpecFor(renewal)),       // installs what was signed
+		"copy-file":            replacing(c.recording(files.CopyFileSpec(c.Exchange))), // copies admin.conf to users' kubeconfigs
 
 		// Kubelets with serverTLSBootstrap.
 		"read-kubelet":     kubelets.ReadKubeletSpec(),     // finds the names and addresses of a host
@@ -144,10 +145,10 @@ func Registry(c Context) engine.Registry {
 		"verify-certs":      certs.VerifyCertsSpec(),        // proves that the new certificates are in use
 
 		// The etcd of Kubespray and KubeKey.
-		"read-etcd-certs":   etcd.ReadSpec(c.Now),              // finds out who has the CA's key, and who is down
-		"renew-etcd-certs":  replaced.Saving(etcd.RenewSpec()), // renews the certificates, which kubeadm does not know
-		"restart-etcd":      etcd.RestartSpec(),                // restarts a unit that is older than its CA
-		"verify-etcd-certs": etcd.VerifySpec(),                 // proves that etcd works with its certificates
+		"read-etcd-certs":   etcd.ReadSpec(c.Now),        // finds out who has the CA's key, and who is down
+		"renew-etcd-certs":  replacing(etcd.RenewSpec()), // renews the certificates, which kubeadm does not know
+		"restart-etcd":      etcd.RestartSpec(),          // restarts a unit that is older than its CA
+		"verify-etcd-certs": etcd.VerifySpec(),           // proves that etcd works with its certificates
 
 		// Names of the API server.
 		"check-sans":   sans.CheckSpec(),   // refuses to remove a name that is in use
@@ -155,39 +156,39 @@ func Registry(c Context) engine.Registry {
 		"publish-sans": sans.PublishSpec(), // stores the names for masters that join later
 
 		// The certificates of a site's own services.
-		"request-other-certs": othercerts.RequestSpec(),                // writes requests for an external CA
-		"renew-other-certs":   replaced.Saving(othercerts.RenewSpec()), // renews them, and reloads their services
-		"reload-other-certs":  othercerts.ReloadSpec(),                 // only reloads the services
-		"find-other-certs":    othercerts.FindSpec(),                   // finds those that a rotation has yet to sign again
+		"request-other-certs": othercerts.RequestSpec(),          // writes requests for an external CA
+		"renew-other-certs":   replacing(othercerts.RenewSpec()), // renews them, and reloads their services
+		"reload-other-certs":  othercerts.ReloadSpec(),           // only reloads the services
+		"find-other-certs":    othercerts.FindSpec(),             // finds those that a rotation has yet to sign again
 
 		// CAs.
-		"read-cas":      ca.ReadCAsSpec(),                     // describes what each host has
-		"choose-cas":    ca.ChooseCAsSpec(),                   // decides what all hosts must have
-		"install-cas":   replaced.Saving(ca.InstallCAsSpec()), // gives that to a host
-		"publish-ca":    workloads.PublishCASpec(),            // stores the CA for nodes that join later
-		"roll-pods":     workloads.RollPodsSpec(),             // replaces pods, which read the CA only at startup
-		"find-left-out": workloads.FindLeftOutSpec(),          // finds nodes that are not in the inventory
+		"read-cas":      ca.ReadCAsSpec(),               // describes what each host has
+		"choose-cas":    ca.ChooseCAsSpec(),             // decides what all hosts must have
+		"install-cas":   replacing(ca.InstallCAsSpec()), // gives that to a host
+		"publish-ca":    workloads.PublishCASpec(),      // stores the CA for nodes that join later
+		"roll-pods":     workloads.RollPodsSpec(),       // replaces pods, which read the CA only at startup
+		"find-left-out": workloads.FindLeftOutSpec(),    // finds nodes that are not in the inventory
 
 		// New keys for CAs and service accounts.
-		"plan-rotation":        rotate.PlanRotationSpec(),                  // reads from the hosts which stages remain
-		"require-nodes":        workloads.RequireNodesSpec(),               // refuses to begin while a node is left out
-		"make-keys":            rotate.MakeKeysSpec(),                      // makes the new keys on one master
-		"rotate-files":         replaced.Saving(rotate.RotateFilesSpec()),  // changes which key a host trusts, and which one signs
-		"reissue-certs":        replaced.Saving(rotate.ReissueCertsSpec()), // has the new CA sign what the old one has signed
-		"publish-rotation":     workloads.PublishRotationSpec(),            // brings a stage to pods and to nodes that join
-		"find-outsiders":       workloads.FindOutsidersSpec(),              // finds users and programs that need new credentials
-		"check-issuer":         workloads.CheckIssuerSpec(),                // reports services that need the new sa.pub early
-		"find-copies":          workloads.FindCopiesSpec(),                 // finds Secrets and ConfigMaps with the CA or its certificates
-		"update-copies":        workloads.UpdateCopiesSpec(),               // changes them stage by stage, and rolls their pods
-		"require-nothing-left": rotate.RequireNothingLeftSpec(),            // refuses to drop a key that is still needed
-		"forget-keys":          rotate.ForgetKeysSpec(),                    // removes the keys that were kept for backing out
+		"plan-rotation":        rotate.PlanRotationSpec(),            // reads from the hosts which stages remain
+		"require-nodes":        workloads.RequireNodesSpec(),         // refuses to begin while a node is left out
+		"make-keys":            rotate.MakeKeysSpec(),                // makes the new keys on one master
+		"rotate-files":         replacing(rotate.RotateFilesSpec()),  // changes which key a host trusts, and which one signs
+		"reissue-certs":        replacing(rotate.ReissueCertsSpec()), // has the new CA sign what the old one has signed
+		"publish-rotation":     workloads.PublishRotationSpec(),      // brings a stage to pods and to nodes that join
+		"find-outsiders":       workloads.FindOutsidersSpec(),        // finds users and programs that need new credentials
+		"check-issuer":         workloads.CheckIssuerSpec(),          // reports services that need the new sa.pub early
+		"find-copies":          workloads.FindCopiesSpec(),           // finds Secrets and ConfigMaps with the CA or its certificates
+		"update-copies":        workloads.UpdateCopiesSpec(),         // changes them stage by stage, and rolls their pods
+		"require-nothing-left": rotate.RequireNothingLeftSpec(),      // refuses to drop a key that is still needed
+		"forget-keys":          rotate.ForgetKeysSpec(),              // removes the keys that were kept for backing out
 
 		// Repair and rollback.
 		"repair-run": undo.RepairRunSpec(),                              // cleans up after an interrupted run
 		"undo-run":   c.recording(undo.UndoRunSpecFor(c.Now, c.HasLog)), // restores what an earlier run has replaced
 
 		"print":        basic.PrintSpec(),                        // shows a message or a value
-		"write-file":   replaced.Saving(files.WriteFileSpec()),   // writes the configuration of another program
+		"write-file":   replacing(files.WriteFileSpec()),         // writes the configuration of another program
 		"kube-object":  replaced.Saving(object.KubeObjectSpec()), // changes an object in the cluster
 		"http-request": basic.HTTPRequestSpec(),                  // calls an API of a site: chat, alerts, load balancers
 		"run-command":  watched(basic.RunCommandSpec()),          // runs any other program
@@ -250,4 +251,11 @@ func (c Context) recording(spec engine.Spec) engine.Spec {
 func watched(spec engine.Spec) engine.Spec {
 	spec.Watch = record.Watch
 	return spec
+}
+
+// replacing returns the description of an action that replaces the files which its changes name, and saves the old
+// ones. A plan then checks that it can.
+func replacing(spec engine.Spec) engine.Spec {
+	spec.CheckFiles = lookup.CheckChanges
+	return replaced.Saving(spec)
 }

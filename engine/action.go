@@ -136,6 +136,12 @@ type leftoverIgnorer interface {
 	IgnoreLeftovers()
 }
 
+// optionalWriter is an action whose arguments may say that a file which cannot be written does not fail the step.
+type optionalWriter interface {
+	// IsOptional reports whether they do. Such a file then does not fail a plan either.
+	IsOptional() bool
+}
+
 // Result is what Check returns.
 type Result struct {
 	Changes  []Change // what differs from the desired state; Apply would change it

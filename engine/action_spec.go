@@ -49,6 +49,10 @@ type Spec struct {
 	// engine removes them after the step has made its changes. It may be nil.
 	OldRuns func(ctx context.Context, p Probe, a Action, run string, vars map[string]any) (parent string, old []string, err error)
 
+	// CheckFiles is for an action whose changes replace the regular files that they name. It lets a plan fail if one
+	// cannot be replaced. Its error counts only if it says on which paths it depends. It may be nil.
+	CheckFiles func(ctx context.Context, p Probe, changes []Change) error
+
 	// ReadsVars names the variables that OldRuns follows.
 	ReadsVars []string
 

@@ -14,7 +14,8 @@ import (
 type refusal interface {
 	error
 
-	// DependsOn returns the paths whose change may mend it. There are none if only other arguments can.
+	// DependsOn returns the paths whose change may mend it. There are none if only other arguments can. A path
+	// that ends with a slash has to be a directory.
 	DependsOn() []string
 }
 
@@ -34,7 +35,8 @@ func (s *stepRun) isCertain(err error) bool {
 	mayWriteAnything := slices.ContainsFunc(s.unknownWriters, func(id string) bool { return id != s.step.ID })
 	for _, path := range refused.DependsOn() {
 		isWritten := func(pending string) bool { return related(path, pending) }
-		if mayWriteAnything || slices.ContainsFunc(written, isWritten) {
+		mayChange := mayWriteAnything || slices.ContainsFunc(written, isWritten)
+		if mayChange && !s.isBelowFile(path) {
 			return false
 		}
 	}
@@ -64,6 +66,7 @@ func (s *stepRun) recordUnknownFiles(status Status, changes []Change) {
 	effect := s.step.bound(s.h.name).effect
 	mayWrite := (effect == Changes || effect == Prepares) && !s.step.spec.OnlyRestarts
 	if mayWrite || s.step.isCommand() {
+		s.h.regularFiles = nil
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.unknownWriters = appendNew(s.unknownWriters, s.step.ID)

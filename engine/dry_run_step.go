@@ -53,8 +53,9 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 		return
 	}
 	if err == nil && len(res.Changes) > 0 {
-		if err := s.rehearse(checking, action, probe); err != nil {
-			s.fail(ctx, err, res)
+		refused := cmp.Or(s.rehearseFiles(checking, action, res.Changes), s.rehearse(checking, action, probe))
+		if refused != nil {
+			s.fail(ctx, refused, res)
 			return
 		}
 		s.warnOfRestart(checking, action, probe, res.Changes)
@@ -148,6 +149,9 @@ func (s *stepRun) hasPendingArguments() bool {
 func (s *stepRun) recordPlanned(changes []Change) {
 	if s.h.pending == nil {
 		s.h.pending = map[string]string{}
+	}
+	if s.step.spec.CheckFiles != nil {
+		s.h.regularFiles = append(s.h.regularFiles, s.filesOf(changes)...)
 	}
 	for _, c := range changes {
 		if file := cmp.Or(c.Controller, c.Path); file != "" {

@@ -46,6 +46,7 @@ type hostState struct {
 	pending      map[string]string // by path: the earlier step that would write the file
 	pendingOther bool              // An earlier step would change something other than files.
 	pendingAny   string            // the earlier step that may change anything, including files
+	regularFiles []plannedFile     // These were planned since the last step that may change any file.
 }
 
 func newHostState(name string) *hostState {

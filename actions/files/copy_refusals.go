@@ -122,3 +122,6 @@ func (a *CopyFile) Rehearse(ctx context.Context, p engine.Probe) error {
 	}
 	return err
 }
+
+// IsOptional tells a plan whether the step succeeds even if a copy fails.
+func (a *CopyFile) IsOptional() bool { return a.Optional }

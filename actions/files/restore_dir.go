@@ -82,6 +82,21 @@ func (a *RestoreDir) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	return res, err
 }
 
+// Rehearse lets a plan fail if a file cannot be replaced.
+func (a *RestoreDir) Rehearse(ctx context.Context, p engine.Probe) error {
+	replacements, _, err := a.compare(ctx, p)
+	if err != nil {
+		return err
+	}
+	var files []string
+	for _, r := range replacements {
+		if r.Now.Kind != record.Link && r.Now.Content != r.Want.Content { // A link is replaced, and not its target.
+			files = append(files, r.Name)
+		}
+	}
+	return lookup.CheckReplaceable(ctx, p, files)
+}
+
 // compare returns what has to be replaced, and the same as the result of Check.
 func (a *RestoreDir) compare(ctx context.Context, p engine.Probe) (replacements []record.Replacement, res engine.Result, err error) {
 	want, have, err := a.readTrees(ctx, p)

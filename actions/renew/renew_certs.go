@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/catalog"
@@ -240,7 +241,7 @@ func stateAndTimeLeft(f kube.Found, state kube.State, now time.Time) string {
 func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, facts hostFacts, found []kube.Found) (warnings []string, err error) {
 	a.signThoseThatKeepDates(ctx, p, found, facts.now)
 	err = node.Parallel(
-		func() error { return immutable(ctx, p, a.targetFiles()) },
+		func() error { return lookup.CheckReplaceable(ctx, p, a.targetFiles()) },
 		func() (err error) {
 			if !a.needsKubeadm() {
 				return a.prepareSigning(ctx, p, &facts)

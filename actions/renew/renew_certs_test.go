@@ -66,7 +66,7 @@ func TestRenewCertsFinds(t *testing.T) {
 		}, err: "CA ca: the key " + pkiDir + "ca.key does not match the certificate"},
 		"immutable": {change: func(n *nodetest.FakeNode, _ nodetest.Pair, _ time.Time) {
 			n.HandleFunc(func(c engine.Command) bool { return c.Purpose == "look for files that cannot be replaced" }, func(context.Context, engine.Command) (engine.Output, error) {
-				return engine.Output{Stdout: []byte("2\n")}, nil
+				return engine.Output{Stdout: []byte("immutable " + apiserver + ".crt\x00")}, nil
 			})
 		}, err: "cannot replace " + apiserver + ".crt: immutable by chattr"},
 		"expired CA":      {change: replaceCA(t, -nodetest.Day*9, -nodetest.Day), err: "CA ca expired on "},
@@ -199,12 +199,4 @@ func TestKubeadmMustKnowTheCertificate(t *testing.T) {
 
 	m.installOpenssl()
 	require.Len(t, m.check(&RenewCerts{Before: month, Signer: byCertbook}).Changes, 1)
-}
-
-func TestOnlyPositionsOfArgumentsCountAsImmutable(t *testing.T) {
-	m := newFakeMaster(t)
-	m.Handle("sh", func(context.Context, engine.Command) (engine.Output, error) {
-		return engine.Output{Stdout: []byte("x 0 1 3\n")}, nil
-	})
-	require.ErrorContains(t, immutable(t.Context(), m, []string{"/pki/a.crt"}), "cannot replace /pki: immutable")
 }

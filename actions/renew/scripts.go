@@ -10,7 +10,4 @@ import (
 var scripts embed.FS
 
 // The comment at the top of each script says what it does, and with which arguments.
-var (
-	immutableScript = script.Read(scripts, "immutable.sh")
-	linkScript      = script.Read(scripts, "link.sh")
-)
+var linkScript = script.Read(scripts, "link.sh")

@@ -9,5 +9,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestImmutable, TestRotatingLink, TestSignsKubeconfig)
+	hosttest.EachShell(t, TestRotatingLink, TestSignsKubeconfig)
 }

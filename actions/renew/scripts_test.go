@@ -11,23 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestImmutable has a file that is immutable according to lsattr.
-func TestImmutable(t *testing.T) {
-	h, at := nodetest.TempHost(t)
-	nodetest.Put(t, at("/usr/bin/lsattr"), `#!/bin/sh
-shift 2
-for f; do
-	case $f in
-	*/ca.crt) echo "----i---------e------- $f" ;;
-	*) echo "--------------e------- $f" ;;
-	esac
-done
-`, 0o755)
-	require.NoError(t, immutable(t.Context(), h, []string{"/pki/a.crt", "/pki/i.key"}))
-	err := immutable(t.Context(), h, []string{"/pki/a.crt", "/pki/ca.crt"})
-	require.ErrorContains(t, err, "cannot replace "+at("/pki/ca.crt")+": immutable by chattr")
-}
-
 // TestRotatingLink changes the link that the kubelet rotates to a new pair, and back.
 func TestRotatingLink(t *testing.T) {
 	h, at := nodetest.TempHost(t)

@@ -104,7 +104,6 @@ var byLine = map[string]string{
 	"actions/internal/hostio/startinputs/host.go stat":            "isPlainPath leaves out paths with a newline",
 	"actions/internal/hostio/startinputs/unit.go readLoadedUnit":  "properties of a unit, and flags without newlines",
 	"actions/restart/service_dependents.go runningDependents":     "names of units",
-	"actions/renew/immutable.go immutable":                        "numbers",
 	"actions/internal/hostio/issue/possession.go SignWithKeyOf":   "signatures in base64",
 	"actions/gate/obstacles.go obstacles":                         "numbers, and command lines without newlines",
 	"actions/gate/preflight.go judge":                             "numbers, and paths of root's",

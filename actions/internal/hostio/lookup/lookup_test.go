@@ -34,3 +34,20 @@ func TestProgramIsFoundButNotStarted(t *testing.T) {
 	require.ErrorContains(t, check("site-toll"), `did you mean "site-tool"?`)
 	require.ErrorContains(t, check("export"), `there is no program "export"`)
 }
+
+// TestImmutable has a file that is immutable according to lsattr.
+func TestImmutable(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/usr/bin/lsattr"), `#!/bin/sh
+shift 2
+for f; do
+	case $f in
+	*/ca.crt) echo "----i---------e------- $f" ;;
+	*) echo "--------------e------- $f" ;;
+	esac
+done
+`, 0o755)
+	require.NoError(t, CheckReplaceable(t.Context(), h, []string{"/pki/a.crt", "/pki/i.key"}))
+	err := CheckReplaceable(t.Context(), h, []string{"/pki/a.crt", "/pki/ca.crt"})
+	require.ErrorContains(t, err, "cannot replace "+at("/pki/ca.crt")+": immutable by chattr")
+}

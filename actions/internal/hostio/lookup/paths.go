@@ -100,7 +100,7 @@ func CheckDirectory(ctx context.Context, p engine.Probe, argument, dir string) (
 	case !found.isWritable:
 		err = display.Errorf("%s: the directory %s is not writable; check its owner, and whether it is mounted read-only", argument, found.path)
 	}
-	return found.missing == "", refusal.Of(err, dir)
+	return found.missing == "", refusal.Of(err, dir+"/")
 }
 
 func notDirectory(argument, name string) error {

@@ -9,5 +9,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestNearestPath, TestProgramIsFoundButNotStarted)
+	hosttest.EachShell(t, TestNearestPath, TestProgramIsFoundButNotStarted, TestImmutable)
 }
