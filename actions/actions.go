@@ -119,9 +119,9 @@ func Registry(c Context) engine.Registry {
 		"maintenance-window": window.Spec(windows), // postpones by days, times and freezes
 
 		// Backups.
-		"backup-dir":  files.BackupDirSpec(),                   // copies a directory, and verifies the copy
-		"restore-dir": replaced.Saving(files.RestoreDirSpec()), // restores such a copy
-		"prune-kept":  c.recording(replaced.PruneKeptSpec()),   // removes old backups, which contain private keys
+		"backup-dir":  files.BackupDirSpec(),                           // copies a directory, and verifies the copy
+		"restore-dir": replaced.Saving(files.RestoreDirSpec()),         // restores such a copy
+		"prune-kept":  replaced.PruneKeptSpecFor(c.RunDir, c.Exchange), // removes old backups, which contain private keys
 
 		// New certificates.
 		"renew-certs":          replaced.Saving(renewal.For(renew.RenewCertsSpec())),   // runs the host's kubeadm on copies
@@ -236,8 +236,6 @@ func (c Context) recording(spec engine.Spec) engine.Spec {
 		action := newAction(w)
 		switch action := action.(type) {
 		case *files.CopyFile:
-			action.Controller = controller
-		case *replaced.PruneKept:
 			action.Controller = controller
 		case *undo.UndoRun:
 			action.Controller = controller

@@ -30,14 +30,17 @@ type PruneKept struct {
 	Keep    int             `yaml:"keep" default:"10" doc:"how many subdirectories to keep in each; 0 for no limit"`
 	KeepFor schema.Duration `yaml:"keep_for" default:"90d" doc:"how long to keep them; 0 for no limit"`
 
-	// Controller has the old versions of fetched files. actions.Registry sets it.
-	Controller record.Controller
+	controller record.Controller // It has the old versions of fetched files.
 }
 
 // PruneKeptSpec describes the action prune-kept.
-func PruneKeptSpec() engine.Spec {
+func PruneKeptSpec() engine.Spec { return PruneKeptSpecFor("", "") }
+
+// PruneKeptSpecFor is PruneKeptSpec with the directories in which the controller keeps old versions of fetched files.
+func PruneKeptSpecFor(runDir, exchange string) engine.Spec {
+	controller := record.Controller{RunDir: runDir, Exchange: exchange}
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &PruneKept{} },
+		New:     func(engine.Workspace) engine.Action { return &PruneKept{controller: controller} },
 		Verb:    "remove",
 		Object:  "old backup",
 		Scope:   engine.ScopeAnyHost,
@@ -74,7 +77,7 @@ func (a *PruneKept) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	if err != nil {
 		return engine.Result{}, err
 	}
-	fetched := a.Controller.OldCopies(a.fetchedFrom(p))
+	fetched := a.controller.OldCopies(a.fetchedFrom(p))
 	res := engine.Result{Warnings: lastVersions(old, fetched)}
 	for _, oldCopy := range fetched {
 		res.Changes = append(res.Changes, oldCopy.Removal())
@@ -158,7 +161,7 @@ func (a *PruneKept) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	fetched := a.Controller.OldCopies(a.fetchedFrom(h))
+	fetched := a.controller.OldCopies(a.fetchedFrom(h))
 	engine.Warn(ctx, lastVersions(old, fetched)...) // The next Check no longer sees them.
 	if err := record.RemoveCopies(fetched); err != nil {
 		return err
