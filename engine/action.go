@@ -23,6 +23,9 @@ import (
 //
 // A duration for which the action waits has the tag waits, with how often it may do so in one try. The default timeout
 // of the step grows by that much. An action that waits once for each item of a list names a generous number.
+//
+// This file has every optional method that the engine calls. A misspelled one would never be called, so an action
+// asserts the interfaces that it implements.
 type Action interface {
 	// Check compares the host with the desired state. It only gets a Probe and changes
 	// nothing. If the Result has no Changes, nothing needs to be done. An action
@@ -85,18 +88,6 @@ type Restarter interface {
 	MayRestart() []string
 }
 
-// startChecker is a Restarter that can tell whether a process would start again. See run_restarts.go.
-type startChecker interface {
-	// MayNotStart is a quick look at all that MayRestart has named. It has the same arguments as that, and
-	// must not change the action. Unless it returns true, the run does not work out in advance what the step restarts.
-	MayNotStart(ctx context.Context, p Probe) bool
-
-	// CheckStart is called after a Check that has found changes. It returns an error if those would stop a process
-	// that does not start again. Otherwise prepare, which may be nil, gets what the start needs, such as an image.
-	// That must be harmless, because it is not rolled back.
-	CheckStart(ctx context.Context, p Probe, changes []Change) (prepare func(context.Context, Host) error, err error)
-}
-
 // RunLocker is an action that locks something beyond a host for the whole run, such as
 // a cluster. This is not a change: Check returns none, and returns an error if the lock
 // is not available. A plan only calls Check.
@@ -123,10 +114,81 @@ type Validator interface {
 	Validate() error
 }
 
-// printer is an action that has a text for people, such as a value or the output of a command. The terminal, the
-// log and the report show it however the step ends.
-type printer interface {
-	Printed() string
+// Querier is an action that, with some arguments, only runs a query: a program that a
+// document names. Such a step locks no host, and a plan does not run it (see
+// [Runner.Queries]), so that it is safe to plan a document that you have not read.
+type Querier interface {
+	Applier
+
+	// QueryLine returns the command line, or "" if the action is not a query.
+	QueryLine() string
+}
+
+// Restorer is a Reverter or Follower that can also take back what an earlier run has done with
+// the same step. An [Undoer] needs no such method: its Revert must work without Apply.
+type Restorer interface {
+	Applier
+
+	// Restore is Revert for the Apply of another process. For a Follower it is called before Follow.
+	Restore(ctx context.Context, h Host, earlier Attempt) error
+}
+
+// Attempt is what the log of an earlier run says about its Apply of a step.
+type Attempt struct {
+	Workspace
+	Changes  []Change          // that it intended
+	Replaced map[string]string // by path: the SHA-256 that a file had before; the last files may be missing
+	Verified bool              // the step has succeeded
+
+	wroteFiles bool // It is also set for a command, whose files are not in Replaced.
+	restored   bool // a later rollback has restored the files of the host
+}
+
+// Repeater is an action whose Check cannot always tell whether an earlier run has applied it.
+type Repeater interface {
+	Applier
+
+	// Repeat says what it means to run it again, with these arguments.
+	Repeat() Repeat
+}
+
+// Repeat says what it means to run a step again.
+type Repeat int
+
+const (
+	RepeatChecks Repeat = iota // Check finds out what is left to do, as for any other action
+	RepeatActs                 // it has its effect a second time
+	RepeatAsks                 // it only asks again
+)
+
+// The remaining optional methods are for Certbook's own actions, so their interfaces are not exported, and may change.
+// An action asserts them by their copies in actions/internal/hostio/optional.
+
+// rehearser is an action whose Apply can fail for a reason that Check does not look for, such as a missing program.
+// A run finds that out by trying, so only a plan pays for the question.
+type rehearser interface {
+	// Rehearse is called after a Check that has found changes, or whose query has failed.
+	// Its error counts only if it is a [refusal].
+	Rehearse(ctx context.Context, p Probe) error
+}
+
+// earlyRefuser is an action that a plan asks even if it cannot know whether the step will run.
+type earlyRefuser interface {
+	// Refusal returns the error that Check would have, if that may be a refusal.
+	Refusal(ctx context.Context, p Probe) error
+}
+
+// optionalWriter is an action whose arguments may say that a file which cannot be written does not fail the step.
+type optionalWriter interface {
+	// IsOptional reports whether they do. Such a file then does not fail a plan either.
+	IsOptional() bool
+}
+
+// predictor is an action whose outputs say what later steps will do, for the conditions of a backup or a drain.
+// It gets those steps from the engine, so that it sees the arguments that overlays have given them.
+type predictor interface {
+	// SeeLaterSteps is called before Check, with [stepRun.laterActions].
+	SeeLaterSteps(func(ctx context.Context, like Action, outputs any) (actions []Action, complete bool))
 }
 
 // leftoverIgnorer is an action whose Check could take what a failed Apply has left for a success.
@@ -136,10 +198,44 @@ type leftoverIgnorer interface {
 	IgnoreLeftovers()
 }
 
-// optionalWriter is an action whose arguments may say that a file which cannot be written does not fail the step.
-type optionalWriter interface {
-	// IsOptional reports whether they do. Such a file then does not fail a plan either.
-	IsOptional() bool
+// noteTaker is an action that keeps what its Check has seen in [LockDir], for later runs. Like the lock, such notes are
+// no change of the host, so they are neither logged nor rolled back. A plan takes none.
+type noteTaker interface {
+	TakeNotes(ctx context.Context, h Host)
+}
+
+// printer is an action that has a text for people, such as a value or the output of a command. The terminal, the
+// log and the report show it however the step ends.
+type printer interface {
+	Printed() string
+}
+
+// startChecker is a Restarter that can tell whether a process would start again. See run_restarts.go.
+type startChecker interface {
+	// MayNotStart is a quick look at all that MayRestart has named. It has the same arguments as that, and
+	// must not change the action. Unless it returns true, the run does not work out in advance what the step restarts.
+	MayNotStart(ctx context.Context, p Probe) bool
+
+	// CheckStart is called after a Check that has found changes. It returns an error if those would stop a process
+	// that does not start again. Otherwise prepare, which may be nil, gets what the start needs, such as an image.
+	// That must be harmless, because it is not rolled back.
+	CheckStart(ctx context.Context, p Probe, changes []Change) (prepare func(context.Context, Host) error, err error)
+}
+
+// stateKeeper is a [Follower] whose rollback depends on the state that its object had before the run, as a service
+// that was stopped must be stopped again. Its own Check comes too late for that, because any earlier step may change it.
+type stateKeeper interface {
+	// ReadState returns that state, or nil. An argument that depends on another step is still empty.
+	ReadState(ctx context.Context, p Probe) map[string]string
+
+	// RecallState gives it to the action that runs, which logs it in [Change.Before]. A later rollback passes those.
+	RecallState(details map[string]string)
+}
+
+// undoDescriber is an [Undoer] that can say what its Revert does.
+type undoDescriber interface {
+	// UndoLine returns the command or request, for the plan of a rollback.
+	UndoLine() string
 }
 
 // Result is what Check returns.
@@ -230,50 +326,3 @@ type Cost struct {
 
 	Restores string // the service that is down until the change is made
 }
-
-// Querier is an action that, with some arguments, only runs a query: a program that a
-// document names. Such a step locks no host, and a plan does not run it (see
-// [Runner.Queries]), so that it is safe to plan a document that you have not read.
-type Querier interface {
-	Applier
-
-	// QueryLine returns the command line, or "" if the action is not a query.
-	QueryLine() string
-}
-
-// Restorer is a Reverter or Follower that can also take back what an earlier run has done with
-// the same step. An [Undoer] needs no such method: its Revert must work without Apply.
-type Restorer interface {
-	Applier
-
-	// Restore is Revert for the Apply of another process. For a Follower it is called before Follow.
-	Restore(ctx context.Context, h Host, earlier Attempt) error
-}
-
-// Attempt is what the log of an earlier run says about its Apply of a step.
-type Attempt struct {
-	Workspace
-	Changes  []Change          // that it intended
-	Replaced map[string]string // by path: the SHA-256 that a file had before; the last files may be missing
-	Verified bool              // the step has succeeded
-
-	wroteFiles bool // It is also set for a command, whose files are not in Replaced.
-	restored   bool // a later rollback has restored the files of the host
-}
-
-// Repeater is an action whose Check cannot always tell whether an earlier run has applied it.
-type Repeater interface {
-	Applier
-
-	// Repeat says what it means to run it again, with these arguments.
-	Repeat() Repeat
-}
-
-// Repeat says what it means to run a step again.
-type Repeat int
-
-const (
-	RepeatChecks Repeat = iota // Check finds out what is left to do, as for any other action
-	RepeatActs                 // it has its effect a second time
-	RepeatAsks                 // it only asks again
-)

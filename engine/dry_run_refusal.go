@@ -73,12 +73,6 @@ func (s *stepRun) recordUnknownFiles(status Status, changes []Change) {
 	}
 }
 
-// earlyRefuser is an action that a plan asks even if it cannot know whether the step will run.
-type earlyRefuser interface {
-	// Refusal returns the error that Check would have, if that may be a refusal.
-	Refusal(ctx context.Context, p Probe) error
-}
-
 // refusalOfArguments returns an error if the step fails whenever it runs, whatever happens before.
 func (s *stepRun) refusalOfArguments(ctx context.Context) error {
 	if s.hasPendingArguments() {

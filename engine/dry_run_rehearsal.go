@@ -6,14 +6,6 @@ import (
 	"slices"
 )
 
-// rehearser is an action whose Apply can fail for a reason that Check does not look for, such as a missing program.
-// A run finds that out by trying, so only a plan pays for the question.
-type rehearser interface {
-	// Rehearse is called after a Check that has found changes, or whose query has failed.
-	// Its error counts only if it is a [refusal].
-	Rehearse(ctx context.Context, p Probe) error
-}
-
 // rehearse returns the error that the step is certain to have in a run, or nil.
 func (s *stepRun) rehearse(ctx context.Context, action Action, p Probe) error {
 	r, ok := action.(rehearser)

@@ -63,7 +63,7 @@ func (s *stepRun) newUndoAction(attempts []Attempt) (Action, error) {
 		return follower, nil
 	}
 	change := Change{Subject: s.step.ID, To: "undone"}
-	if command, ok := action.(interface{ UndoLine() string }); ok {
+	if command, ok := action.(undoDescriber); ok {
 		change.Why = command.UndoLine()
 	}
 	undo := func(ctx context.Context, h Host) error { return s.revertEarlierAttempts(ctx, h, action, attempts) }

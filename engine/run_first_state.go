@@ -5,16 +5,6 @@ import (
 	"slices"
 )
 
-// stateKeeper is a [Follower] whose rollback depends on the state that its object had before the run, as a service
-// that was stopped must be stopped again. Its own Check comes too late for that, because any earlier step may change it.
-type stateKeeper interface {
-	// ReadState returns that state, or nil. An argument that depends on another step is still empty.
-	ReadState(ctx context.Context, p Probe) map[string]string
-
-	// RecallState gives it to the action that runs, which logs it in [Change.Before]. A later rollback passes those.
-	RecallState(details map[string]string)
-}
-
 // recallFirstState gives an action the state from before the run. The first step on a host reads it for all steps. A
 // resumed run reads none, because its earlier attempts may have changed it.
 func (s *stepRun) recallFirstState(ctx context.Context, action Action) {

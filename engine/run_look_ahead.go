@@ -217,13 +217,6 @@ func (f *foresight) forget() {
 	delete(s.views, s.h.name)
 }
 
-// predictor is an action whose outputs say what later steps will do, for the conditions of a backup or a drain.
-// It gets those steps from the engine, so that it sees the arguments that overlays have given them.
-type predictor interface {
-	// SeeLaterSteps is called before Check, with [stepRun.laterActions].
-	SeeLaterSteps(func(ctx context.Context, like Action, outputs any) (actions []Action, complete bool))
-}
-
 // laterActions returns the actions of the later steps that may run on the host, and have the same type as like.
 // Their conditions and arguments see outputs as those of the present step. complete is false if the arguments of
 // such a step are not known yet.

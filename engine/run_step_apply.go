@@ -330,9 +330,3 @@ func (s *stepRun) reportWaiting(ctx context.Context) context.Context {
 		s.event(Event{Kind: StepWaiting, Message: what, Until: until.UTC(), Attempt: s.attempt})
 	})
 }
-
-// noteTaker is an action that keeps what its Check has seen in [LockDir], for later runs. Like the lock, such notes are
-// no change of the host, so they are neither logged nor rolled back. A plan takes none.
-type noteTaker interface {
-	TakeNotes(ctx context.Context, h Host)
-}

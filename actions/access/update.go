@@ -47,6 +47,8 @@ func Spec(r Request) engine.Spec {
 	}
 }
 
+var _ engine.Applier = (*update)(nil)
+
 // Check implements engine.Action.
 func (a *update) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	if a.master, err = readMaster(ctx, p); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
 	"certbook/engine/language"
@@ -93,8 +94,11 @@ step has undo or harmless. GET and HEAD need neither.`,
 }
 
 var (
-	_ engine.Undoer    = (*HTTPRequest)(nil)
-	_ engine.Validator = (*HTTPRequest)(nil)
+	_ engine.Repeater        = (*HTTPRequest)(nil)
+	_ engine.Undoer          = (*HTTPRequest)(nil)
+	_ engine.Validator       = (*HTTPRequest)(nil)
+	_ optional.Printer       = (*HTTPRequest)(nil)
+	_ optional.UndoDescriber = (*HTTPRequest)(nil)
 )
 
 // Validate implements engine.Validator.

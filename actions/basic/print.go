@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"certbook/actions/internal/hostio/optional"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/lazy"
@@ -34,6 +35,8 @@ that looks like a key, a token or a password is redacted.`,
   with: {message: "${host.name} is one of ${len(groups.all)} hosts"}`,
 	}
 }
+
+var _ optional.Printer = (*printValue)(nil)
 
 // Check implements engine.Action.
 func (a *printValue) Check(context.Context, engine.Probe) (engine.Result, error) {

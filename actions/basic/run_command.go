@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
 	"certbook/engine/language"
@@ -86,9 +87,14 @@ stdin, because other users of the host can see argv and env.`,
 }
 
 var (
-	_ engine.Querier   = (*RunCommand)(nil)
-	_ engine.Undoer    = (*RunCommand)(nil)
-	_ engine.Validator = (*RunCommand)(nil)
+	_ engine.Querier           = (*RunCommand)(nil)
+	_ engine.Repeater          = (*RunCommand)(nil)
+	_ engine.Undoer            = (*RunCommand)(nil)
+	_ engine.Validator         = (*RunCommand)(nil)
+	_ optional.LeftoverIgnorer = (*RunCommand)(nil)
+	_ optional.Printer         = (*RunCommand)(nil)
+	_ optional.Rehearser       = (*RunCommand)(nil)
+	_ optional.UndoDescriber   = (*RunCommand)(nil)
 )
 
 // Validate implements engine.Validator.

@@ -13,6 +13,7 @@ import (
 	"certbook/actions/internal/hostio/connections"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
@@ -88,7 +89,10 @@ after a client certificate was replaced. Later it only reads those that had one.
 	}
 }
 
-var _ engine.Action = (*VerifyCerts)(nil)
+var (
+	_ engine.Action      = (*VerifyCerts)(nil)
+	_ optional.NoteTaker = (*VerifyCerts)(nil)
+)
 
 // Check implements engine.Action.
 func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {

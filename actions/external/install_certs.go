@@ -78,7 +78,10 @@ in dir until the next request replaces them.`,
 	}
 }
 
-var _ engine.Reverter = (*InstallCerts)(nil)
+var (
+	_ engine.Restorer = (*InstallCerts)(nil)
+	_ engine.Reverter = (*InstallCerts)(nil)
+)
 
 // Check implements engine.Action. Before Apply, it finds and checks the certificates to
 // install; after Apply, it verifies the installed ones.

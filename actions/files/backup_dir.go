@@ -14,6 +14,7 @@ import (
 
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/retention"
 	"certbook/actions/internal/model/refusal"
@@ -79,8 +80,10 @@ grows while it is copied, such as an audit log, is not in the backup.`,
 }
 
 var (
-	_ engine.Reverter  = (*BackupDir)(nil)
-	_ engine.Validator = (*BackupDir)(nil)
+	_ engine.Restorer    = (*BackupDir)(nil)
+	_ engine.Reverter    = (*BackupDir)(nil)
+	_ engine.Validator   = (*BackupDir)(nil)
+	_ optional.Rehearser = (*BackupDir)(nil)
 )
 
 // Validate implements engine.Validator.

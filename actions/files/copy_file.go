@@ -18,6 +18,7 @@ import (
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -105,8 +106,13 @@ kubeconfig, is reported, also by a plan.`,
 }
 
 var (
-	_ engine.Reverter  = (*CopyFile)(nil)
-	_ engine.Validator = (*CopyFile)(nil)
+	_ engine.Restarter        = (*CopyFile)(nil)
+	_ engine.Restorer         = (*CopyFile)(nil)
+	_ engine.Reverter         = (*CopyFile)(nil)
+	_ engine.Validator        = (*CopyFile)(nil)
+	_ optional.EarlyRefuser   = (*CopyFile)(nil)
+	_ optional.OptionalWriter = (*CopyFile)(nil)
+	_ optional.Rehearser      = (*CopyFile)(nil)
 )
 
 // Validate implements engine.Validator.

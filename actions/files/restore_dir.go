@@ -7,6 +7,7 @@ import (
 	"path"
 
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
@@ -45,8 +46,10 @@ func RestoreDirSpec() engine.Spec {
 }
 
 var (
-	_ engine.Reverter  = (*RestoreDir)(nil)
-	_ engine.Validator = (*RestoreDir)(nil)
+	_ engine.Restorer    = (*RestoreDir)(nil)
+	_ engine.Reverter    = (*RestoreDir)(nil)
+	_ engine.Validator   = (*RestoreDir)(nil)
+	_ optional.Rehearser = (*RestoreDir)(nil)
 )
 
 // Validate implements engine.Validator.

@@ -3,6 +3,7 @@ package files
 import (
 	"context"
 
+	"certbook/actions/internal/hostio/optional"
 	"certbook/engine"
 )
 
@@ -44,8 +45,11 @@ users out.`,
 }
 
 var (
-	_ engine.Reverter  = (*WriteFile)(nil)
-	_ engine.Validator = (*WriteFile)(nil)
+	_ engine.Restarter   = (*WriteFile)(nil)
+	_ engine.Restorer    = (*WriteFile)(nil)
+	_ engine.Reverter    = (*WriteFile)(nil)
+	_ engine.Validator   = (*WriteFile)(nil)
+	_ optional.Rehearser = (*WriteFile)(nil)
 )
 
 // Validate implements engine.Validator.

@@ -100,6 +100,7 @@ refuses objects whose deletion also deletes others or data, such as a Namespace.
 }
 
 var (
+	_ engine.Restorer  = (*KubeObject)(nil)
 	_ engine.Reverter  = (*KubeObject)(nil)
 	_ engine.Validator = (*KubeObject)(nil)
 )

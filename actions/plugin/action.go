@@ -30,8 +30,10 @@ type changer struct {
 }
 
 var (
-	_ engine.Parametric = (*reader)(nil)
+	_ engine.Parametric = (*changer)(nil)
+	_ engine.Repeater   = (*changer)(nil)
 	_ engine.Undoer     = (*changer)(nil)
+	_ engine.Parametric = (*reader)(nil)
 )
 
 // answer is what check and apply print.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/othercerts"
@@ -76,6 +77,11 @@ playbooks this is the this_master step.`,
   with: {message: "change ${host.name}?"}`,
 	}
 }
+
+var (
+	_ optional.NoteTaker = (*findWork)(nil)
+	_ optional.Predictor = (*findWork)(nil)
+)
 
 // SeeLaterSteps is called by the engine before Check.
 func (a *findWork) SeeLaterSteps(find func(context.Context, engine.Action, any) ([]engine.Action, bool)) {

@@ -95,6 +95,7 @@ to that file.`,
 }
 
 var (
+	_ engine.Restorer  = (*GenKubeconfig)(nil)
 	_ engine.Reverter  = (*GenKubeconfig)(nil)
 	_ engine.Validator = (*GenKubeconfig)(nil)
 )

@@ -137,6 +137,7 @@ nodes have expired too; use the recover playbook in that case.`,
 }
 
 var (
+	_ engine.Restorer  = (*RenewCerts)(nil)
 	_ engine.Reverter  = (*RenewCerts)(nil)
 	_ engine.Validator = (*RenewCerts)(nil)
 )

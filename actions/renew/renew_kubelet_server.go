@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/model/catalog"
@@ -64,7 +65,12 @@ that someone has replaced), nothing is changed.`,
 	}
 }
 
-var _ engine.Reverter = (*RenewKubeletServer)(nil)
+var (
+	_ engine.Restarter      = (*RenewKubeletServer)(nil)
+	_ engine.Restorer       = (*RenewKubeletServer)(nil)
+	_ engine.Reverter       = (*RenewKubeletServer)(nil)
+	_ optional.StartChecker = (*RenewKubeletServer)(nil)
+)
 
 // ownPair is the certificate and key that a kubelet has generated itself, and the certificate that it serves.
 type ownPair struct {

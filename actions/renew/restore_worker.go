@@ -66,7 +66,10 @@ A worker whose files all belong to another CA is refused.`,
 	}
 }
 
-var _ engine.Reverter = (*restoreWorker)(nil)
+var (
+	_ engine.Restorer = (*restoreWorker)(nil)
+	_ engine.Reverter = (*restoreWorker)(nil)
+)
 
 // Check implements engine.Action.
 func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {

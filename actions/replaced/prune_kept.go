@@ -56,7 +56,10 @@ reports it.`,
 	}
 }
 
-var _ engine.Validator = (*PruneKept)(nil)
+var (
+	_ engine.Applier   = (*PruneKept)(nil)
+	_ engine.Validator = (*PruneKept)(nil)
+)
 
 // Validate implements engine.Validator.
 func (a *PruneKept) Validate() error {

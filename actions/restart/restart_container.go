@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
@@ -129,7 +130,14 @@ Give the play serial: 1. The plan warns if etcd could lose its quorum without th
 	}
 }
 
-var _ engine.Follower = (*RestartContainer)(nil)
+var (
+	_ engine.Follower       = (*RestartContainer)(nil)
+	_ engine.Restarter      = (*RestartContainer)(nil)
+	_ engine.Restorer       = (*RestartContainer)(nil)
+	_ engine.Validator      = (*RestartContainer)(nil)
+	_ optional.StartChecker = (*RestartContainer)(nil)
+	_ quorum.Waiter         = (*RestartContainer)(nil)
+)
 
 // Follow implements engine.Follower.
 func (a *RestartContainer) Follow() {
@@ -506,8 +514,6 @@ func (a *RestartContainer) awaitAPIServer(ctx context.Context, h engine.Host, la
 	}
 	return nil
 }
-
-var _ engine.Validator = (*RestartContainer)(nil)
 
 // Validate implements engine.Validator.
 func (a *RestartContainer) Validate() error {

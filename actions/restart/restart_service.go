@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -77,8 +78,11 @@ kubelet keeps exiting, the step fails within 30 seconds and quotes its log.`,
 }
 
 var (
-	_ engine.Follower  = (*RestartService)(nil)
-	_ engine.Validator = (*RestartService)(nil)
+	_ engine.Follower       = (*RestartService)(nil)
+	_ engine.Restarter      = (*RestartService)(nil)
+	_ engine.Validator      = (*RestartService)(nil)
+	_ optional.StartChecker = (*RestartService)(nil)
+	_ optional.StateKeeper  = (*RestartService)(nil)
 )
 
 // Follow implements engine.Follower.

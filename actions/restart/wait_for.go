@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -44,7 +45,11 @@ covers the control plane. A plan does not run the program.`,
 	}
 }
 
-var _ engine.Applier = (*WaitFor)(nil)
+var (
+	_ engine.Applier     = (*WaitFor)(nil)
+	_ engine.Validator   = (*WaitFor)(nil)
+	_ optional.Rehearser = (*WaitFor)(nil)
+)
 
 // Validate implements engine.Validator.
 func (a *WaitFor) Validate() error {

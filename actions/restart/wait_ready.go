@@ -62,7 +62,11 @@ does every ten seconds. This also verifies that its client certificate works.`,
 	}
 }
 
-var _ engine.Applier = (*WaitReady)(nil)
+var (
+	_ engine.Applier   = (*WaitReady)(nil)
+	_ engine.Validator = (*WaitReady)(nil)
+	_ quorum.Waiter    = (*WaitReady)(nil)
+)
 
 // Validate implements engine.Validator.
 func (a *WaitReady) Validate() error {

@@ -82,6 +82,7 @@ the last copy of a trusted CA key would be removed.`,
 }
 
 var (
+	_ engine.Restorer  = (*UndoRun)(nil)
 	_ engine.Reverter  = (*UndoRun)(nil)
 	_ engine.Validator = (*UndoRun)(nil)
 )

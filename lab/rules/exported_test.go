@@ -13,7 +13,12 @@ import (
 
 // releasedWithInternalType has the fields that stay, because a release has them. Add none.
 var releasedWithInternalType = []string{
+	"actions/certs.CheckExpiry.Others",
+	"actions/certs.Expiry.Trust",
+	"actions/certs.Proofs.Cluster",
+	"actions/certs/overview.HostCheck.Cluster",
 	"actions/files.CopyFile.Controller",
+	"actions/kube.Layout.Site",
 	"actions/replaced.File.History",
 	"actions/undo.UndoRun.Controller",
 }

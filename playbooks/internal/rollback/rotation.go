@@ -151,6 +151,11 @@ type ownRotationOnly struct {
 	own *Rotation
 }
 
+var (
+	_ engine.Parametric = (*ownRotationOnly)(nil)
+	_ engine.Validator  = (*ownRotationOnly)(nil)
+)
+
 // Arguments implements engine.Parametric.
 func (a *ownRotationOnly) Arguments() any { return a.Action }
 

@@ -63,6 +63,8 @@ const day = 24 * time.Hour
 // LongestValidity is the longest time for which a CA is signed: a hundred years.
 const LongestValidity = 100 * 366 * day
 
+var _ engine.Validator = (*chooseCAs)(nil)
+
 // Validate implements engine.Validator.
 func (a *chooseCAs) Validate() error {
 	if err := pki.CheckNames(a.Names); err != nil {

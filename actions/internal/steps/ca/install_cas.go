@@ -60,7 +60,10 @@ manifest then gets ca-signer.crt, which has only the CA that signs.`,
 	}
 }
 
-var _ engine.Reverter = (*installCAs)(nil)
+var (
+	_ engine.Restorer = (*installCAs)(nil)
+	_ engine.Reverter = (*installCAs)(nil)
+)
 
 // gap is what a host lacks of a chosen CA.
 type gap struct {

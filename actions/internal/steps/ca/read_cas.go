@@ -51,6 +51,8 @@ directory such as pki/old. It changes nothing, and private keys stay on the host
 	}
 }
 
+var _ engine.Validator = (*readCAs)(nil)
+
 // Validate implements engine.Validator.
 func (a *readCAs) Validate() error {
 	if !path.IsAbs(a.Backups) {

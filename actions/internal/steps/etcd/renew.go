@@ -61,7 +61,11 @@ one host at a time.`,
 	}
 }
 
-var _ engine.Reverter = (*renewEtcd)(nil)
+var (
+	_ engine.Restorer  = (*renewEtcd)(nil)
+	_ engine.Reverter  = (*renewEtcd)(nil)
+	_ engine.Validator = (*renewEtcd)(nil)
+)
 
 // Validate implements engine.Validator.
 func (a *renewEtcd) Validate() error {

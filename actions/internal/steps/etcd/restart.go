@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -40,7 +41,11 @@ time, unless etcd is down.`,
 	}
 }
 
-var _ engine.Follower = (*restartEtcd)(nil)
+var (
+	_ engine.Follower       = (*restartEtcd)(nil)
+	_ engine.Restarter      = (*restartEtcd)(nil)
+	_ optional.StartChecker = (*restartEtcd)(nil)
+)
 
 // Follow implements engine.Follower.
 func (a *restartEtcd) Follow() { a.restarted = nil }

@@ -152,7 +152,10 @@ this step has not.`,
 	}
 }
 
-var _ engine.Applier = (*requestOthers)(nil)
+var (
+	_ engine.Applier   = (*requestOthers)(nil)
+	_ engine.Validator = (*requestOthers)(nil)
+)
 
 func (a *requestOthers) read(ctx context.Context, p engine.Probe) (exchange, error) {
 	external := a.List

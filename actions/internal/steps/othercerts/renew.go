@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
@@ -83,9 +84,12 @@ server SANs or Kubernetes users and groups, unless the entry allows it.`,
 }
 
 var (
-	_ engine.Reverter  = (*renewOthers)(nil)
-	_ engine.Follower  = (*renewOthers)(nil)
-	_ engine.Validator = (*renewOthers)(nil)
+	_ engine.Follower       = (*renewOthers)(nil)
+	_ engine.Restarter      = (*renewOthers)(nil)
+	_ engine.Restorer       = (*renewOthers)(nil)
+	_ engine.Reverter       = (*renewOthers)(nil)
+	_ engine.Validator      = (*renewOthers)(nil)
+	_ optional.StartChecker = (*renewOthers)(nil)
 )
 
 // work is what a renewal has to do on a host.

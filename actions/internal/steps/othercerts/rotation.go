@@ -39,6 +39,8 @@ from signing one of them is a finding. It changes nothing.`,
 	}
 }
 
+var _ engine.Validator = (*findOthers)(nil)
+
 // Check implements engine.Action.
 func (a *findOthers) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	out := dependents{Left: []string{}}

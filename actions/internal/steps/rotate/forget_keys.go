@@ -36,7 +36,10 @@ the files is the last copy of a key that is trusted. It records in
 	}
 }
 
-var _ engine.Applier = (*forgetKeys)(nil)
+var (
+	_ engine.Applier   = (*forgetKeys)(nil)
+	_ engine.Validator = (*forgetKeys)(nil)
+)
 
 // Validate implements engine.Validator.
 func (a *forgetKeys) Validate() error { return pki.CheckNames(a.Names) }

@@ -46,7 +46,10 @@ If a rotation that has begun changes its direction, every host records that in
 	}
 }
 
-var _ engine.Applier = (*makeKeys)(nil)
+var (
+	_ engine.Applier   = (*makeKeys)(nil)
+	_ engine.Validator = (*makeKeys)(nil)
+)
 
 // Validate implements engine.Validator.
 func (a *makeKeys) Validate() error {

@@ -41,6 +41,8 @@ const Example = `- id: own_cas
   with:
     found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}`
 
+var _ engine.Validator = (*planRotation)(nil)
+
 // Validate implements engine.Validator.
 func (a *planRotation) Validate() error { return pki.CheckNames(a.Names) }
 

@@ -76,7 +76,10 @@ the old one. So clients that only know the old CA keep working.`,
 	}
 }
 
-var _ engine.Reverter = (*reissueCerts)(nil)
+var (
+	_ engine.Restorer = (*reissueCerts)(nil)
+	_ engine.Reverter = (*reissueCerts)(nil)
+)
 
 // leaf is a certificate that must be issued again. Its request has no issuer yet.
 type leaf struct {

@@ -57,7 +57,10 @@ its manifest names ca-signer.crt. Replaced files are saved for a rollback.`,
 	}
 }
 
-var _ engine.Reverter = (*rotateFiles)(nil)
+var (
+	_ engine.Restorer = (*rotateFiles)(nil)
+	_ engine.Reverter = (*rotateFiles)(nil)
+)
 
 // filesReport is the output of rotateFiles.
 type filesReport struct {

@@ -43,6 +43,8 @@ name. It changes nothing.`,
 	}
 }
 
+var _ engine.Validator = (*findCopies)(nil)
+
 func (a *findCopies) search() copySearch {
 	return copySearch{rotations: a.Rotations, extended: a.Extended, update: a.Update, leaveOut: a.LeaveOut}
 }

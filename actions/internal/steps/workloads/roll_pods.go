@@ -57,7 +57,11 @@ budget forbids.`,
 	}
 }
 
-var _ engine.Applier = (*rollPods)(nil)
+var (
+	_ engine.Applier   = (*rollPods)(nil)
+	_ engine.Restarter = (*rollPods)(nil)
+	_ engine.Validator = (*rollPods)(nil)
+)
 
 // olderThan returns the time of the change if a pod may still use the CA or the token from before it.
 func (a *rollPods) olderThan(p pod) string {

@@ -64,7 +64,10 @@ leaves the objects as they are; backing out of the rotation reverts them.`,
 	}
 }
 
-var _ engine.Applier = (*updateCopies)(nil)
+var (
+	_ engine.Applier   = (*updateCopies)(nil)
+	_ engine.Validator = (*updateCopies)(nil)
+)
 
 func (a *updateCopies) search() copySearch {
 	return copySearch{rotations: a.Rotations, extended: a.Extended, update: a.Update, leaveOut: a.LeaveOut}

@@ -1,0 +1,166 @@
+package rules_test
+
+import (
+	"go/ast"
+	"go/types"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	contractFile = "engine/action.go"
+	copiesDir    = "actions/internal/hostio/optional"
+)
+
+// typeIndex has what the source says about each type, by the name that source.nameOf returns.
+type typeIndex struct {
+	methods  map[string][]string
+	embedded map[string][]string
+	asserted map[string][]string // the interfaces I of each "var _ I = (*T)(nil)"
+	checks   []string            // the types that declare the method Check of an action
+}
+
+func indexTypes(t *testing.T) *typeIndex {
+	x := &typeIndex{methods: map[string][]string{}, embedded: map[string][]string{}, asserted: map[string][]string{}}
+	for _, s := range sources(t) {
+		for node := range ast.Preorder(s.file) {
+			switch n := node.(type) {
+			case *ast.FuncDecl:
+				x.addMethod(s, n)
+			case *ast.TypeSpec:
+				x.addType(s, n)
+			case *ast.ValueSpec:
+				for conversion := range nodesOf[*ast.CallExpr](n) {
+					if name := s.nameOf(conversion.Fun); n.Names[0].Name == "_" {
+						x.asserted[name] = append(x.asserted[name], s.nameOf(n.Type))
+					}
+				}
+			}
+		}
+	}
+	return x
+}
+
+func (x *typeIndex) addMethod(s source, f *ast.FuncDecl) {
+	if f.Recv == nil {
+		return
+	}
+	name := s.nameOf(f.Recv.List[0].Type)
+	x.methods[name] = append(x.methods[name], f.Name.Name)
+	_, isPointer := f.Recv.List[0].Type.(*ast.StarExpr)
+	if isPointer && f.Name.Name == "Check" && strings.Contains(types.ExprString(f.Type), "engine.Result") {
+		x.checks = append(x.checks, name)
+	}
+}
+
+func (x *typeIndex) addType(s source, spec *ast.TypeSpec) {
+	name := s.nameOf(spec.Name)
+	var members []*ast.Field
+	switch body := spec.Type.(type) {
+	case *ast.StructType:
+		members = body.Fields.List
+	case *ast.InterfaceType:
+		members = body.Methods.List
+	}
+	for _, member := range members {
+		if member.Names == nil {
+			x.embedded[name] = append(x.embedded[name], s.nameOf(member.Type))
+		} else if _, isInterface := spec.Type.(*ast.InterfaceType); isInterface {
+			x.methods[name] = append(x.methods[name], member.Names[0].Name)
+		}
+	}
+}
+
+// methodsOf returns the methods of some types, with those that they embed.
+func (x *typeIndex) methodsOf(names ...string) (all []string) {
+	for _, name := range names {
+		all = slices.Concat(all, x.methods[name], x.methodsOf(x.embedded[name]...))
+	}
+	return all
+}
+
+// actions returns the types that declare Check, or embed one that does.
+func (x *typeIndex) actions() []string {
+	all := slices.Clone(x.checks)
+	for name, embedded := range x.embedded {
+		if slices.ContainsFunc(embedded, func(inner string) bool { return slices.Contains(x.checks, inner) }) {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+// interfacesIn returns the interfaces of a file or directory by their names, as package engine would write them.
+func interfacesIn(t *testing.T, place string) map[string]string {
+	found := map[string]string{}
+	for _, s := range sources(t) {
+		if s.path != place && s.dir() != place {
+			continue
+		}
+		for spec := range nodesOf[*ast.TypeSpec](s.file) {
+			if _, ok := spec.Type.(*ast.InterfaceType); ok {
+				found[spec.Name.Name] = strings.ReplaceAll(types.ExprString(spec.Type), "engine.", "")
+			}
+		}
+	}
+	return found
+}
+
+func TestActionsAssertTheirOptionalMethods(t *testing.T) {
+	optional := []string{"actions/internal/hostio/quorum.Waiter"} // Other actions ask for this one, not the engine.
+	for name := range interfacesIn(t, copiesDir) {
+		optional = append(optional, copiesDir+"."+name)
+	}
+	for name := range interfacesIn(t, contractFile) {
+		if ast.IsExported(name) && name != "Action" {
+			optional = append(optional, "engine."+name)
+		}
+	}
+	x := indexTypes(t)
+	require.Greater(t, len(x.actions()), 50)
+	for _, action := range x.actions() {
+		has, asserted := x.methodsOf(action), x.methodsOf(x.asserted[action]...)
+		lacks := func(m string) bool { return !slices.Contains(has, m) }
+		declares := func(m string) bool { return slices.Contains(x.methods[action], m) }
+		isUnasserted := func(m string) bool { return !lacks(m) && !slices.Contains(asserted, m) }
+		for _, name := range optional {
+			methods := x.methods[name]
+			inheritsOnlyAPart := slices.ContainsFunc(methods, lacks) && !slices.ContainsFunc(methods, declares)
+			if slices.ContainsFunc(methods, isUnasserted) && !inheritsOnlyAPart {
+				t.Errorf("%s has a method of %s; assert that with var _ INTERFACE = (*TYPE)(nil)", action, name)
+			}
+		}
+	}
+}
+
+func TestUnexportedInterfacesOfActionsHaveCopies(t *testing.T) {
+	want := map[string]string{}
+	for name, text := range interfacesIn(t, contractFile) {
+		if !ast.IsExported(name) {
+			want[strings.ToUpper(name[:1])+name[1:]] = text
+		}
+	}
+	require.Equal(t, want, interfacesIn(t, copiesDir))
+}
+
+func TestOneFileHasAllOptionalMethods(t *testing.T) {
+	listed := interfacesIn(t, contractFile)
+	for _, s := range sources(t) {
+		if s.dir() != "engine" {
+			continue
+		}
+		for assertion := range nodesOf[*ast.TypeAssertExpr](s.file) {
+			value := types.ExprString(assertion.X)
+			isAction := value == "a" || strings.HasSuffix(value, "action") || strings.Contains(value, "spec.New(")
+			if _, isConcrete := assertion.Type.(*ast.StarExpr); !isAction || isConcrete || assertion.Type == nil {
+				continue
+			}
+			name := types.ExprString(assertion.Type)
+			assert.NotEmpty(t, listed[name], "%s: declare %s in %s", s.path, name, contractFile)
+		}
+	}
+}
