@@ -223,7 +223,8 @@ type startChecker interface {
 }
 
 // stateKeeper is a [Follower] whose rollback depends on the state that its object had before the run, as a service
-// that was stopped must be stopped again. Its own Check comes too late for that, because any earlier step may change it.
+// that was stopped must be stopped again. Its own Check comes too late for that, because any earlier step may change
+// it.
 type stateKeeper interface {
 	// ReadState returns that state, or nil. An argument that depends on another step is still empty.
 	ReadState(ctx context.Context, p Probe) map[string]string

@@ -79,7 +79,8 @@ func TestFailedRestartIsTriedOnceMore(t *testing.T) {
 	w := newWorld()
 	w.keys["m1/f"] = "down"
 	w.fail["m1 set f"] = -1
-	rep := w.run(t, one("  - {id: a, action: put, with: {key: a}}\n  - {id: f, action: follow, with: {key: f, of: a}}\n"))
+	rep := w.run(t,
+		one("  - {id: a, action: put, with: {key: a}}\n  - {id: f, action: follow, with: {key: f, of: a}}\n"))
 	require.Equal(t, "m1 set a, m1 set f, m1 undo a, m1 set f", w.did())
 	require.Empty(t, w.slept)
 	require.Equal(t, engine.OutcomePartial, rep.Outcome)

@@ -86,7 +86,9 @@ func (s *stepRun) laterSteps() []*stepRun {
 		for _, step := range stepsOn(s.h.name, play.Steps) {
 			isOfPlaybook := step.placed == nil && step.own == nil && step.original == nil
 			if isLater && isOfPlaybook {
-				later = append(later, &stepRun{execution: s.execution, play: play, step: step, h: s.h, isForeseen: s.isForeseen})
+				later = append(later, &stepRun{
+					execution: s.execution, play: play, step: step, h: s.h, isForeseen: s.isForeseen,
+				})
 			}
 			isLater = isLater || step.ID == s.step.ID
 		}

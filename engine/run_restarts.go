@@ -213,7 +213,8 @@ func (f *foresight) checkStart(ctx context.Context, s *stepRun, checkErr error) 
 	return nil, checkErr
 }
 
-// writesUnknownFiles reports whether the step may write files that its changes do not name, as a command or a plugin may.
+// writesUnknownFiles reports whether the step may write files that its changes do not name, as a command or a plugin
+// may.
 func (s *stepRun) writesUnknownFiles(changes []Change) bool {
 	isOpaque := s.step.isCommand() || s.step.spec.Watch != nil
 	return len(changes) > 0 && isOpaque && !s.step.spec.OnlyRestarts
@@ -267,7 +268,8 @@ func (r readOnly) SoFar() (took time.Duration, changes []Change) {
 	return took, changes
 }
 
-// ChecksStartOf reports whether the run has a step that makes sure that a process starts again, before it restarts that.
+// ChecksStartOf reports whether the run has a step that makes sure that a process starts again, before it restarts
+// that.
 func (r readOnly) ChecksStartOf(process string) bool {
 	s := r.step()
 	return s != nil && slices.ContainsFunc(s.laterSteps(), func(later *stepRun) bool {

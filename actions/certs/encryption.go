@@ -15,7 +15,9 @@ import (
 
 // leaveAPIServerToUser reports an API server that uses an old certificate, and that no run would restart, because it
 // may have the only copy of an encryption key. That does not fail a repair. It returns the other uses.
-func (a *VerifyCerts) leaveAPIServerToUser(ctx context.Context, p engine.Probe, layout kube.Layout, res *engine.Result, uses []node.Use) []node.Use {
+func (a *VerifyCerts) leaveAPIServerToUser(
+	ctx context.Context, p engine.Probe, layout kube.Layout, res *engine.Result, uses []node.Use,
+) []node.Use {
 	needsRestart := func(use node.Use) bool {
 		usage := kube.Usage(use.State)
 		return use.Component == kube.APIServer && (usage == kube.Stale || usage == kube.Refused)

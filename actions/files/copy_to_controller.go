@@ -135,7 +135,8 @@ func (a *CopyFile) pull(ctx context.Context, h engine.Host) error {
 			return fmt.Errorf("dest on the controller: %w", err)
 		}
 		if err := record.RemoveCopies(old); err != nil {
-			engine.Warn(ctx, display.Message("cannot remove the files of old runs, which contain private keys: %v", err))
+			engine.Warn(ctx,
+				display.Message("cannot remove the files of old runs, which contain private keys: %v", err))
 		}
 		return nil
 	})

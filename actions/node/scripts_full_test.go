@@ -9,5 +9,6 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestKubeletReachesAPI, TestFirstTool, TestListWithoutTool, TestShowUnit, TestShowUnitOnRHEL7, TestTurnedAway)
+	hosttest.EachShell(t, TestKubeletReachesAPI, TestFirstTool, TestListWithoutTool,
+		TestShowUnit, TestShowUnitOnRHEL7, TestTurnedAway)
 }

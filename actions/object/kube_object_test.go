@@ -87,7 +87,8 @@ const etcdClient = "{apiVersion: v1, kind: Secret, metadata: {name: etcd-client,
 // TestPlanRefusesKubectl115 follows AddServerSideApplyFlags in pkg/kubectl/cmd/util/helpers.go of Kubernetes 1.15.12.
 func TestPlanRefusesKubectl115(t *testing.T) {
 	c := newCluster(t)
-	nodetest.Put(t, c.at("/usr/bin/kubectl"), "#!/bin/sh\necho 'Error: unknown flag: --server-side' >&2\nexit 1\n", 0o755)
+	nodetest.Put(t, c.at("/usr/bin/kubectl"), "#!/bin/sh\necho 'Error: unknown flag: --server-side' >&2\nexit 1\n",
+		0o755)
 	_, err := action(t, "r1", etcdClient).Check(t.Context(), c)
 	require.ErrorContains(t, err, "needs kubectl 1.18 or later")
 }

@@ -146,7 +146,9 @@ func (a *RenewKubeletServer) MayNotStart(ctx context.Context, p engine.Probe) bo
 }
 
 // CheckStart gives the engine an error if the kubelet is running, and would not start again.
-func (a *RenewKubeletServer) CheckStart(ctx context.Context, p engine.Probe, _ []engine.Change) (startinputs.Preparation, error) {
+func (a *RenewKubeletServer) CheckStart(
+	ctx context.Context, p engine.Probe, _ []engine.Change,
+) (startinputs.Preparation, error) {
 	if a.OnlyRemove {
 		return nil, nil
 	}

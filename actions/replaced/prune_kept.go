@@ -114,8 +114,9 @@ func (a *PruneKept) fetchedFrom(p engine.Probe) record.Fetched {
 // lastVersions returns a warning for each removal that may lose the work of somebody else.
 func lastVersions(old retention.Old, fetched []record.OldCopy) (warnings []string) {
 	warn := func(removed string, files ...string) {
-		warnings = append(warnings, display.Message("removing %s also removes the only copy of what a rollback has overwritten in %s",
-			removed, record.Names(files)))
+		warnings = append(warnings,
+			display.Message("removing %s also removes the only copy of what a rollback has overwritten in %s",
+				removed, record.Names(files)))
 	}
 	for _, dir := range old.Dirs {
 		if files := old.Foreign[dir]; len(files) > 0 {

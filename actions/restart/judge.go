@@ -136,7 +136,9 @@ const reloadTime = 10 * time.Second
 
 // awaitReload gives a process that reloads changed certificates the time to do so, once after each Check. It reports
 // whether it has done that.
-func (a *RestartContainer) awaitReload(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, list node.Listing) bool {
+func (a *RestartContainer) awaitReload(
+	ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, list node.Listing,
+) bool {
 	running := list.Of(m.Component)
 	if len(running) == 0 || slices.Contains(a.awaitedReloads, m.Component) {
 		return false

@@ -9,8 +9,8 @@ import (
 	"certbook/schema/display"
 )
 
-// systemd restarts the services that require a unit together with it, as it may keepalived with haproxy. If that restart
-// fails, they stay stopped, even after the unit has come back.
+// systemd restarts the services that require a unit together with it, as it may keepalived with haproxy. If that
+// restart fails, they stay stopped, even after the unit has come back.
 
 // runningDependents returns those services. If they cannot be found, there are none.
 func (a *RestartService) runningDependents(ctx context.Context, p engine.Probe) []string {
@@ -28,7 +28,8 @@ func (a *RestartService) startDependents(ctx context.Context, h engine.Host) err
 		if slices.Contains(running, name) {
 			continue
 		}
-		_, _ = h.Exec(ctx, engine.Command{Argv: []string{"systemctl", "reset-failed", "--", name}}) // See resetFailures.
+		// See resetFailures.
+		_, _ = h.Exec(ctx, engine.Command{Argv: []string{"systemctl", "reset-failed", "--", name}})
 		if _, err := h.Exec(ctx, engine.Command{Argv: []string{"systemctl", "start", "--", name}}); err != nil {
 			return display.Errorf("%s has stopped together with %s, and does not start again: %w", name, a.Name, err)
 		}

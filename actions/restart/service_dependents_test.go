@@ -18,5 +18,6 @@ show*route.service) echo ConsistsOf=vip.service ;;
 is-active*stopped.service) exit 3 ;;
 esac
 `, 0o755)
-	require.Equal(t, []string{"vip.service", "route.service"}, (&RestartService{Name: "proxy"}).runningDependents(t.Context(), h))
+	require.Equal(t, []string{"vip.service", "route.service"},
+		(&RestartService{Name: "proxy"}).runningDependents(t.Context(), h))
 }

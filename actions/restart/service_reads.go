@@ -44,7 +44,9 @@ func (a *RestartService) unreadFile(ctx context.Context, p engine.Probe, u syste
 	}
 	// A rollback may also remove a file, or turn a link to an older one. No date shows that.
 	for _, pattern := range a.Reads {
-		isPlainFile := slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == pattern && f.Target == "" && !f.ModTime.IsZero() })
+		isPlainFile := slices.ContainsFunc(files, func(f engine.File) bool {
+			return f.Path == pattern && f.Target == "" && !f.ModTime.IsZero()
+		})
 		if a.follows && !isPlainFile {
 			return pattern, nil
 		}

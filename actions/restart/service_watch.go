@@ -36,7 +36,8 @@ func (a *RestartService) watchTime(u systemd.Unit) time.Duration {
 	switch {
 	case u.Oneshot || slices.Contains(typesWithoutProcess, path.Ext(a.Name)):
 		return 0
-	case a.hasUntriedSettings: // The kubelet serves its health URL before it finds that a setting does not fit the host.
+	case a.hasUntriedSettings:
+		// The kubelet serves its health URL before it finds that a setting does not fit the host.
 		return min(fullWatch, a.Wait.Std())
 	case a.isKubelet() && a.health != "":
 		return 0

@@ -17,12 +17,15 @@ import (
 // MayNotStart reports whether one of the components of the host needs a closer look.
 func (a *RestartContainer) MayNotStart(ctx context.Context, p engine.Probe) bool {
 	n, err := startinputs.ReadNode(ctx, p)
-	restart := startinputs.Restart{Node: n, Components: n.Components(), RecreatesPods: true} // An earlier step may edit a manifest.
+	// An earlier step may edit a manifest.
+	restart := startinputs.Restart{Node: n, Components: n.Components(), RecreatesPods: true}
 	return err != nil || restart.IsDoubtful(ctx, p)
 }
 
 // CheckStart returns an error if one of the components that Check wants to restart would not start again.
-func (a *RestartContainer) CheckStart(ctx context.Context, p engine.Probe, changes []engine.Change) (startinputs.Preparation, error) {
+func (a *RestartContainer) CheckStart(
+	ctx context.Context, p engine.Probe, changes []engine.Change,
+) (startinputs.Preparation, error) {
 	restart := startinputs.Restart{Node: a.node, Force: a.Force, RecreatesPods: a.Method == "manifest"}
 	for _, change := range changes {
 		if !a.reloadsInTime(ctx, p, change.Subject) {
@@ -54,7 +57,9 @@ func (a *RestartContainer) leaveAPIServerToUser(ctx context.Context, p engine.Pr
 	if a.losesKeys == nil {
 		return
 	}
-	a.Components = slices.DeleteFunc(slices.Clone(a.Components), func(name string) bool { return name == kube.APIServer })
+	a.Components = slices.DeleteFunc(slices.Clone(a.Components), func(name string) bool {
+		return name == kube.APIServer
+	})
 	res.Changes = slices.DeleteFunc(res.Changes, isAPIServer)
 	problem, fix := display.SplitFixes(a.losesKeys)
 	what := display.Message("kube-apiserver is not restarted, because %s", problem)
@@ -67,7 +72,9 @@ func (a *RestartService) MayNotStart(ctx context.Context, p engine.Probe) bool {
 }
 
 // CheckStart returns an error if the service is running, and would not start again.
-func (a *RestartService) CheckStart(ctx context.Context, p engine.Probe, changes []engine.Change) (startinputs.Preparation, error) {
+func (a *RestartService) CheckStart(
+	ctx context.Context, p engine.Probe, changes []engine.Change,
+) (startinputs.Preparation, error) {
 	onlyReloads := changes[0].To == "reloaded"
 	if onlyStops := changes[0].To != "restarted" && !onlyReloads; onlyStops {
 		return nil, nil

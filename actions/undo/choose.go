@@ -59,7 +59,9 @@ func (a *UndoRun) choose(ctx context.Context, p engine.Probe) (files []record.Hi
 }
 
 // review leaves out the files of one user that have to stay, and adds the reasons to a result.
-func (a *UndoRun) review(ctx context.Context, p engine.Probe, user string, files []record.History, res *engine.Result) ([]record.History, error) {
+func (a *UndoRun) review(
+	ctx context.Context, p engine.Probe, user string, files []record.History, res *engine.Result,
+) ([]record.History, error) {
 	var histories []record.History
 	for _, f := range files {
 		if f.User() == user {
@@ -90,7 +92,9 @@ func (a *UndoRun) objection(h record.History) string {
 }
 
 // reviewHomes is review for the files in home directories. Nothing there can make it fail.
-func (a *UndoRun) reviewHomes(ctx context.Context, p engine.Probe, files []record.History, res *engine.Result) ([]record.History, error) {
+func (a *UndoRun) reviewHomes(
+	ctx context.Context, p engine.Probe, files []record.History, res *engine.Result,
+) ([]record.History, error) {
 	files, notRestored, err := a.passOver(ctx, p, files)
 	res.Findings = append(res.Findings, notRestored...)
 	users := map[string]bool{}

@@ -15,7 +15,9 @@ import (
 // a run was cut off after only some of them.
 
 // findTorn returns the files of torn batches that are to be restored, and a finding for each whose copy is damaged.
-func findTorn(ctx context.Context, p engine.Probe, run string) (torn []record.History, damaged []engine.Finding, _ error) {
+func findTorn(
+	ctx context.Context, p engine.Probe, run string,
+) (torn []record.History, damaged []engine.Finding, _ error) {
 	histories, err := readLastSteps(ctx, p, run)
 	if err != nil {
 		return nil, nil, err
@@ -31,7 +33,9 @@ func findTorn(ctx context.Context, p engine.Probe, run string) (torn []record.Hi
 			hasNew[batchOf(h)] = true
 		}
 	}
-	torn = slices.DeleteFunc(histories, func(h record.History) bool { return !hasOld[batchOf(h)] || !hasNew[batchOf(h)] })
+	torn = slices.DeleteFunc(histories, func(h record.History) bool {
+		return !hasOld[batchOf(h)] || !hasNew[batchOf(h)]
+	})
 
 	// A file that somebody has changed since stays, because its old version may be of a CA that a rotation has dropped.
 	review, err := record.NewReview(ctx, p, torn, func(h record.History) string {
@@ -47,7 +51,9 @@ func findTorn(ctx context.Context, p engine.Probe, run string) (torn []record.Hi
 	if err != nil {
 		return nil, nil, err
 	}
-	return slices.DeleteFunc(torn, func(h record.History) bool { return h.IsRestored() || review.Stays(h) }), damaged, nil
+	return slices.DeleteFunc(torn, func(h record.History) bool {
+		return h.IsRestored() || review.Stays(h)
+	}), damaged, nil
 }
 
 // readLastSteps returns the history of each file within the last step of a run that has changed it. It leaves out the

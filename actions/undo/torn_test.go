@@ -57,7 +57,9 @@ func tornBatch(t *testing.T) (engine.Host, func(string) string) {
 		nodetest.Put(t, at(file), text, 0o600)
 	}
 	stash := replaced.Stash{Dir: engine.ReplacedDir + "/one/step"}
-	require.NoError(t, stash.InstallAll(t.Context(), h, []engine.Copy{{Src: "/new", Dst: "/a"}, {Src: "/new", Dst: "/b"}}))
+	require.NoError(t, stash.InstallAll(t.Context(), h, []engine.Copy{
+		{Src: "/new", Dst: "/a"}, {Src: "/new", Dst: "/b"},
+	}))
 	nodetest.Put(t, at("/b"), "old", 0o600)
 	return h, at
 }

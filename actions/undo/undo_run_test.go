@@ -108,7 +108,8 @@ func TestRootsKubeconfigBlocksNoRollback(t *testing.T) {
 		require.NoError(t, stash.Write(t.Context(), h, file, []byte("new"), engine.FileOptions{}))
 	}
 	nodetest.Put(t, at("/root/.kube/config"), "edited", 0o600)
-	res := nodetest.RunStep(t, &UndoRun{Run: "one", now: time.Now, workspace: engine.Workspace{Run: "two", Step: "undo"}}, h)
+	res := nodetest.RunStep(t,
+		&UndoRun{Run: "one", now: time.Now, workspace: engine.Workspace{Run: "two", Step: "undo"}}, h)
 	require.Regexp(t, "leaves /root/.kube/config", res.Findings)
 	require.Equal(t, "edited", nodetest.Text(t, at("/root/.kube/config")))
 	require.Equal(t, "old", nodetest.Text(t, at("/etc/a.conf")))

@@ -36,7 +36,8 @@ func (h *Host) CheckPrograms(ctx context.Context) error { return h.checkUpTo(ctx
 // checkUpTo runs the script of the lock with a TURN that ends it early.
 func (h *Host) checkUpTo(ctx context.Context, turn string) error {
 	const unused = "" // The script needs these arguments only to take the lock.
-	out, err := h.script(ctx, lockScript, input{}, unused, h.Path(engine.LockDir), unused, unused, unused, unused, turn, h.neededPrograms())
+	out, err := h.script(ctx, lockScript, input{}, unused, h.Path(engine.LockDir),
+		unused, unused, unused, unused, turn, h.neededPrograms())
 	if err != nil {
 		return err
 	}

@@ -149,7 +149,8 @@ func (l *login) refused() error {
 	if slices.ContainsFunc(l.keys.list, isRSA) && mayLackSHA2().Match(l.server.ServerVersion()) {
 		fix = display.Message("%s; this old OpenSSH may offer RSA only with SHA-1, so try an Ed25519 or ECDSA key", fix)
 	}
-	return display.WithFix(authError(display.Message("%s rejects the login of user %s with these keys: %s", at, user, tried)), fix)
+	return display.WithFix(
+		authError(display.Message("%s rejects the login of user %s with these keys: %s", at, user, tried)), fix)
 }
 
 // mayLackSHA2 matches the servers that do not announce RSA signatures with SHA-2. OpenSSH has them since 7.2, but 7.4

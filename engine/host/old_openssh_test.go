@@ -32,7 +32,9 @@ func TestRSAKeyWithOpenSSH74(t *testing.T) {
 		config := &ssh.ServerConfig{
 			ServerVersion:           "SSH-2.0-OpenSSH_" + version,
 			PublicKeyAuthAlgorithms: []string{ssh.KeyAlgoRSA},
-			PublicKeyCallback:       func(ssh.ConnMetadata, ssh.PublicKey) (*ssh.Permissions, error) { return &ssh.Permissions{}, nil },
+			PublicKeyCallback: func(ssh.ConnMetadata, ssh.PublicKey) (*ssh.Permissions, error) {
+				return &ssh.Permissions{}, nil
+			},
 		}
 		config.AddHostKey(key)
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -44,7 +46,9 @@ func TestRSAKeyWithOpenSSH74(t *testing.T) {
 				_, _, _, _ = ssh.NewServerConn(conn, config) // The client reports the outcome.
 			}
 		}()
-		server := hosttest.Server{Port: listener.Addr().(*net.TCPAddr).Port, Identity: file, KnownHosts: file + ".known"}
+		server := hosttest.Server{
+			Port: listener.Addr().(*net.TCPAddr).Port, Identity: file, KnownHosts: file + ".known",
+		}
 		opt := server.Options()
 		opt.AcceptNew = true
 

@@ -56,7 +56,8 @@ func query(t *testing.T, h *Host, script string, args ...string) (engine.Output,
 // TestShell runs many commands in one shell: each output is complete and separate.
 func TestShell(t *testing.T) {
 	h, c := started(t, false)
-	killed := regexp.MustCompile(`^Killed\n|^sh: line \d+: +\d+ Killed .*\n`) // dash and bash report a signal in these ways.
+	// dash and bash report a signal in these ways.
+	killed := regexp.MustCompile(`^Killed\n|^sh: line \d+: +\d+ Killed .*\n`)
 	big := strings.Repeat("\x01\x01 0123456789abcdef", 20_000)
 	for range 3 {
 		for _, one := range []struct {

@@ -34,7 +34,9 @@ func TestSudoRefuses(t *testing.T) {
 		withPassword    = `add "USER ALL=(root) ALL" to sudoers`
 	)
 	for name, c := range map[string]struct{ rules, password, reason, advice string }{
-		"all but sh":            {"USER ALL=(ALL) NOPASSWD: ALL, !/bin/sh, !/usr/local/bin/sh", "", "/sh' as root", withoutPassword},
+		"all but sh": {
+			"USER ALL=(ALL) NOPASSWD: ALL, !/bin/sh, !/usr/local/bin/sh", "", "/sh' as root", withoutPassword,
+		},
 		"a list":                {"USER ALL=(ALL) NOPASSWD: /usr/bin/id", "", "sudoers allows only other commands", withoutPassword},
 		"a list and a password": {"USER ALL=(ALL) /usr/bin/id", "secret", "/sh' as root", withPassword},
 		"no rule":               {"root ALL=(ALL) ALL", "secret", "is not in the sudoers file", withPassword},

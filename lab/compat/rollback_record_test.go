@@ -13,17 +13,20 @@ import (
 // releaseRuns lets the release run some steps on a host in the directory m1, and returns the ID of the run.
 func (u *upgrade) releaseRuns(steps string) string {
 	u.Helper()
-	u.write("inventory.yaml", "version: 1\nhosts:\n  m1: {connection: local, root: "+u.path("m1")+"}\ngroups: {masters: {hosts: [m1]}}\n")
+	u.write("inventory.yaml",
+		"version: 1\nhosts:\n  m1: {connection: local, root: "+u.path("m1")+"}\ngroups: {masters: {hosts: [m1]}}\n")
 	u.write("site.yaml", "version: 1\nname: site\nplays:\n- name: site\n  hosts: masters\n  steps:"+steps)
 	var result struct{ Run string }
-	require.NoError(u, json.Unmarshal([]byte(u.want(0, u.old, "run site.yaml -i inventory.yaml --yes -o json").stdout), &result))
+	require.NoError(u,
+		json.Unmarshal([]byte(u.want(0, u.old, "run site.yaml -i inventory.yaml --yes -o json").stdout), &result))
 	return result.Run
 }
 
 // tree describes all entries below a directory, with their attributes and content.
 func (u *upgrade) tree(dir string) string {
 	u.Helper()
-	text, err := tool(u.path(dir), "sh", "-c", `find . -printf '%p %y %m %U:%G %n %l\n' -type f -exec sha256sum {} + | sort`)
+	text, err := tool(u.path(dir), "sh", "-c",
+		`find . -printf '%p %y %m %U:%G %n %l\n' -type f -exec sha256sum {} + | sort`)
 	require.NoError(u, err)
 	return text
 }

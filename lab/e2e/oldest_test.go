@@ -52,7 +52,8 @@ func TestOldestPrograms(t *testing.T) {
 	requireServed(t, expired)
 	requireWorks(t)
 	requireOldestPrograms(t)
-	figures(t, "renewal %.0f s, rollback %.0f s, repair %.0f s", renewal.took.Seconds(), rollbackTook.Seconds(), repairTook.Seconds())
+	figures(t, "renewal %.0f s, rollback %.0f s, repair %.0f s",
+		renewal.took.Seconds(), rollbackTook.Seconds(), repairTook.Seconds())
 }
 
 // changeOldestPrograms runs lab/oldest/nodes.sh for all nodes. The verb is install or remove.

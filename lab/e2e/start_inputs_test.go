@@ -19,7 +19,8 @@ import (
 	"certbook/lab/cluster"
 )
 
-var everyDrift = flag.Bool("every-drift", false, "let TestStartInputs try each change on each lab, and not on one of them")
+var everyDrift = flag.Bool("every-drift",
+	false, "let TestStartInputs try each change on each lab, and not on one of them")
 
 //go:embed testdata/start-inputs.sh
 var startInputTools string
@@ -58,12 +59,15 @@ var drifts = []drift{
 	imageDrift("image of the API server removed", theAPIServer, theAPIServer, "cannot be pulled"),
 	imageDrift("image of etcd removed", "etcd", "etcd", "cannot be pulled"),
 	{"config does not parse", theKubelet, "$CONFIG", `echo 'a: [' >>$f`, "", "config.yaml"},
-	{"encryption key replaced", theAPIServer, "$SITE/encryption.yaml", `write_encryption_config second`, "", "export the Secrets"},
-	{"setting out of range", theKubelet, "$CONFIG", `echo 'imageGCHighThresholdPercent: 200' >>$f`, "", "ThresholdPercent"},
+	{"encryption key replaced", theAPIServer, "$SITE/encryption.yaml",
+		`write_encryption_config second`, "", "export the Secrets"},
+	{"setting out of range", theKubelet, "$CONFIG", `echo 'imageGCHighThresholdPercent: 200' >>$f`,
+		"", "ThresholdPercent"},
 	{"environment file removed", theKubelet, "$SITE/kubelet.env", `rm $f`, "", "kubelet.env"},
 	{"scheduler config emptied", theScheduler, "$SITE/scheduler.yaml", `: >$f`, "", "scheduler.yaml"},
 	{"unknown feature gate", theKubelet, "$CONFIG", `echo 'featureGates: {Gone: true}' >>$f`, "", "Gone"},
-	{"drop-in removed", theKubelet, "$DROP_INS/10-kubeadm.conf", `rm $f; systemctl daemon-reload`, "", "10-kubeadm.conf"},
+	{"drop-in removed", theKubelet, "$DROP_INS/10-kubeadm.conf",
+		`rm $f; systemctl daemon-reload`, "", "10-kubeadm.conf"},
 	{"program removed", theKubelet, "/root/kubelet", `rm $f`, "", "/root/kubelet"},
 	{"client CA truncated", theKubelet, "$SITE/root-ca.crt", `truncate -s 300 $f`, "", "root-ca.crt"},
 	{"config of a plugin removed", theAPIServer, "$SITE/quota.yaml", `rm $f`, "", "quota.yaml"},
@@ -74,14 +78,17 @@ var drifts = []drift{
 	{"encryption config touched", theAPIServer, "", `touch $SITE/encryption.yaml`, "", ""},
 	{"setting added", theKubelet, "", `echo 'maxOpenFiles: 900000' >>$CONFIG`, "", "config.yaml"},
 	{"flag added", theKubelet, "", `sed -i 's/ARGS="/&--node-labels=a=b /' $FLAGS`, "", "kubeadm-flags.env"},
-	{"scheduler config edited", theScheduler, "", `echo 'percentageOfNodesToScore: 60' >>$SITE/scheduler.yaml`, "", "scheduler.yaml"},
-	{"program installed again", theKubelet, "", `f=/root/kubelet; cp -a $f $f.new; mv $f.new $f`, "", "/root/kubelet v1."},
+	{"scheduler config edited", theScheduler, "",
+		`echo 'percentageOfNodesToScore: 60' >>$SITE/scheduler.yaml`, "", "scheduler.yaml"},
+	{"program installed again", theKubelet, "", `f=/root/kubelet; cp -a $f $f.new; mv $f.new $f`,
+		"", "/root/kubelet v1."},
 	{"audit policy commented", theAPIServer, "", `echo '# managed' >>$SITE/audit.yaml`, "", "audit.yaml"},
 	{"unknown setting", theKubelet, "", `echo 'noSuchSetting: 1' >>$CONFIG`, "", "config.yaml"},
 	{"drop-in added", theKubelet, "", `printf '[Service]\nNice=1\n' >$DROP_INS/30-nice.conf`, "", "30-nice.conf"},
 	{"audit log removed", theAPIServer, "", `rm -f $SITE/audit.log`, "", ""},
 	{"flag of a kubelet that keeps running", theScheduler, "$FLAGS", `sed -i 's/ARGS="/&--gone /' $f`, "", ""},
-	{"resolvConf that is not loaded", theScheduler, "$CONFIG", `sed -i 's|^resolvConf: .*|resolvConf: /gone|' $f`, "", ""},
+	{"resolvConf that is not loaded", theScheduler, "$CONFIG",
+		`sed -i 's|^resolvConf: .*|resolvConf: /gone|' $f`, "", ""},
 	imageDrift("image of an etcd that keeps running", theScheduler, "etcd", ""),
 }
 
@@ -112,7 +119,8 @@ func onSite(t *testing.T, layout cluster.Options) {
 		shell(t, n, startInputTools+"set_up_site; systemctl start kubelet")
 	}
 	eventually(t, func() error {
-		return onLastMaster(t, "export KUBECONFIG=$K/admin.conf; kubectl get secret precious || kubectl create secret generic precious")
+		return onLastMaster(t,
+			"export KUBECONFIG=$K/admin.conf; kubectl get secret precious || kubectl create secret generic precious")
 	})
 	eventually(t, func() error { return lab.Healthy(t.Context()) })
 }
@@ -126,7 +134,8 @@ func onLastMaster(t *testing.T, script string) error {
 
 func awaitAllComponents(t *testing.T) {
 	eventually(t, func() error {
-		return onLastMaster(t, "for c in kubelet etcd kube-apiserver kube-controller-manager kube-scheduler; do works $c; done")
+		return onLastMaster(t,
+			"for c in kubelet etcd kube-apiserver kube-controller-manager kube-scheduler; do works $c; done")
 	})
 }
 
@@ -186,7 +195,8 @@ func (d drift) try(t *testing.T) {
 	if isRefused || !starts {
 		undo += "\nrestart_by_hand " + d.component
 	}
-	require.NoError(t, onLastMaster(t, undo+"\nrestart_by_hand kubelet")) // That ends the kubelet's pauses after an exit.
+	// That ends the kubelet's pauses after an exit.
+	require.NoError(t, onLastMaster(t, undo+"\nrestart_by_hand kubelet"))
 }
 
 func (r result) outcomeIsRefusal() bool { return r.code != 0 && r.Outcome == "unchanged" }

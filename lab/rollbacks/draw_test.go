@@ -122,7 +122,9 @@ func (s *scene) drawSteps() (steps []step) {
 		case dice == 9:
 			next.Action, next.With = "restore-dir", arguments{"src": saved, "dest": site}
 		default:
-			next.Action, next.With = "restart-service", arguments{"name": "proxy", "wait": "100ms", "reads": []string{site + "/conf.d/*.cfg"}}
+			next.Action, next.With = "restart-service", arguments{
+				"name": "proxy", "wait": "100ms", "reads": []string{site + "/conf.d/*.cfg"},
+			}
 		}
 		steps = append(steps, next)
 	}

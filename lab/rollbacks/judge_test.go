@@ -145,7 +145,8 @@ func (j *judge) nothingIsLost(t *testing.T, now, everywhere snapshot) {
 	for name, theirs := range j.written {
 		assert.True(t, everywhere.hasContent(theirs), "what the second writer has last written to %s is lost", name)
 	}
-	assert.True(t, now.hasContent(j.first.entries[leftOutKey]), "the key that the backup leaves out has no name any more")
+	assert.True(t, now.hasContent(j.first.entries[leftOutKey]),
+		"the key that the backup leaves out has no name any more")
 }
 
 // resumedAs checks the tree after a resume that has succeeded.

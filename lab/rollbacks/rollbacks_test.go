@@ -178,7 +178,8 @@ func (s *scene) snapshot() snapshot { return takeSnapshot(s.t, s.root, s.watched
 
 // everywhere also has the copies on the host and on the controller.
 func (s *scene) everywhere() snapshot {
-	return takeSnapshot(s.t, s.root, append([]string{"/var/lib/certbook", "/var/backups", "/controller"}, s.watched...)...)
+	return takeSnapshot(s.t, s.root,
+		append([]string{"/var/lib/certbook", "/var/backups", "/controller"}, s.watched...)...)
 }
 
 func (s *scene) command(args ...string) *exec.Cmd {

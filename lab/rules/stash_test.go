@@ -9,7 +9,9 @@ import (
 
 // TestCertificatesAreChangedInOneWay keeps actions from replacing or restoring files past the checks of package issue.
 func TestCertificatesAreChangedInOneWay(t *testing.T) {
-	unchecked := []string{"replaced.Stash", "replaced.Restore", "replaced.RestoreStep", "replaced.RestoreStepIf", "record.RestoreAll"}
+	unchecked := []string{
+		"replaced.Stash", "replaced.Restore", "replaced.RestoreStep", "replaced.RestoreStepIf", "record.RestoreAll",
+	}
 	allowed := []string{
 		"actions/internal/hostio/issue",
 		"actions/replaced", // offers the same to other programs

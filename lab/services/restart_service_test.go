@@ -22,14 +22,16 @@ const (
 
 // kindsOfUnits all refuse the configuration "bad".
 var kindsOfUnits = map[string]struct{ script, settings, state string }{
-	"simple":          {daemon, "", "active"},
-	"exit 0":          {daemon + "; exit 0", "", "active"},
-	"late exit":       {"sleep 2; " + daemon, "", "active"},
-	"start limit":     {daemon, "Restart=always\nStartLimitInterval=1h", "active"},
-	"endless loop":    {daemon, "Restart=always\nRestartSec=0\nStartLimitInterval=0", "active"},
-	"slow loop":       {daemon, "Restart=always\nRestartSec=10min", "active"},
-	"forking":         {"(" + daemon + ") &", "Type=forking\nGuessMainPID=no", "active"},
-	"notify":          {"accepts && systemd-notify --ready && exec sleep 999", "Type=notify\nNotifyAccess=all", "active"},
+	"simple":       {daemon, "", "active"},
+	"exit 0":       {daemon + "; exit 0", "", "active"},
+	"late exit":    {"sleep 2; " + daemon, "", "active"},
+	"start limit":  {daemon, "Restart=always\nStartLimitInterval=1h", "active"},
+	"endless loop": {daemon, "Restart=always\nRestartSec=0\nStartLimitInterval=0", "active"},
+	"slow loop":    {daemon, "Restart=always\nRestartSec=10min", "active"},
+	"forking":      {"(" + daemon + ") &", "Type=forking\nGuessMainPID=no", "active"},
+	"notify": {
+		"accepts && systemd-notify --ready && exec sleep 999", "Type=notify\nNotifyAccess=all", "active",
+	},
 	"oneshot":         {"accepts", "Type=oneshot", "inactive"},
 	"oneshot remains": {"accepts", "Type=oneshot\nRemainAfterExit=yes", "active"},
 }
@@ -43,7 +45,8 @@ func TestRestartOfEachKind(t *testing.T) {
 			require.Equal(t, "start:new", s.loaded())
 
 			began := time.Now()
-			out := s.runSteps(1, writeBad, "action: restart-service, with: {name: app, reads: [/srv/conf], daemon_reload: false}")
+			out := s.runSteps(1, writeBad,
+				"action: restart-service, with: {name: app, reads: [/srv/conf], daemon_reload: false}")
 			require.Less(t, time.Since(began), time.Minute)
 			require.Contains(t, out, "its log says: line 1 is bad")
 			require.Regexp(t, "start:new$", s.loaded())
@@ -185,7 +188,8 @@ func TestRollbackReturnsState(t *testing.T) {
 func TestRollbackStartsDependents(t *testing.T) {
 	withSystemd(t, "bound", func(t *testing.T, s site) {
 		s.startApp(daemon)
-		s.put("units/vip.service", "[Unit]\nBindsTo=app.service\nAfter=app.service\n[Service]\nExecStart=/bin/sleep 999\n")
+		s.put("units/vip.service",
+			"[Unit]\nBindsTo=app.service\nAfter=app.service\n[Service]\nExecStart=/bin/sleep 999\n")
 		s.sh("systemctl daemon-reload; systemctl start vip")
 		s.runSteps(1, "action: write-file, with: {dest: /srv/conf, text: bad}", restartApp)
 		require.Equal(t, "active\nactive\n", s.sh("systemctl is-active app vip"))

@@ -36,7 +36,8 @@ func (s ownPlaybook) ends(code int, args ...string) (id, output string) {
 
 func TestRollbackChecksAllHostsFirst(t *testing.T) {
 	t.Parallel()
-	s := newOwnPlaybook(t, "hosts: masters, steps: [{id: note, action: write-file, with: {dest: /srv/note, text: new}}]")
+	s := newOwnPlaybook(t,
+		"hosts: masters, steps: [{id: note, action: write-file, with: {dest: /srv/note, text: new}}]")
 	run, _ := s.ends(0, "run", s.at("own.yaml"))
 	s.put("m3/srv/note", "theirs")
 	s.ends(1, "rollback", run)

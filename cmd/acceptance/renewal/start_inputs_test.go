@@ -25,7 +25,8 @@ func withSiteConfig(t *testing.T, validFor time.Duration, component, flag string
 		manifest := root + "/etc/kubernetes/manifests/" + component + ".yaml"
 		program := "    - " + component + "\n"
 		require.Contains(t, nodetest.Text(t, manifest), program)
-		nodetest.Put(t, manifest, strings.Replace(nodetest.Text(t, manifest), program, program+"    - "+flag+"=/etc/site.yaml\n", 1), 0o600)
+		nodetest.Put(t, manifest,
+			strings.Replace(nodetest.Text(t, manifest), program, program+"    - "+flag+"=/etc/site.yaml\n", 1), 0o600)
 		nodetest.Put(t, root+"/etc/site.yaml", siteConfig, 0o600)
 	})
 	return s, s.Dir + "/m3/etc/site.yaml"
@@ -48,7 +49,8 @@ func TestNoHostChangesIfOneWouldNotRestart(t *testing.T) {
 		}
 		code, stdout, stderr := clitest.Certbook(t, append(args, "--run-dir", s.Runs)...)
 		require.Equal(t, 1, code, args)
-		require.Contains(t, stdout+stderr, "kube-controller-manager would not start again, because /etc/site.yaml", args)
+		require.Contains(t, stdout+stderr, "kube-controller-manager would not start again, because /etc/site.yaml",
+			args)
 		require.Equal(t, before, s.KubernetesFiles(), args)
 	}
 	require.NoError(t, os.Remove(config))
@@ -56,7 +58,8 @@ func TestNoHostChangesIfOneWouldNotRestart(t *testing.T) {
 		isRefused("plan", playbook)
 		isRefused("run", playbook, "--yes")
 	}
-	isRefused("run", "--yes", "-f", hookBeforeHost(t, "{id: drain, action: run-command, with: {argv: [mkdir, /drained], harmless: true}}"))
+	isRefused("run", "--yes", "-f",
+		hookBeforeHost(t, "{id: drain, action: run-command, with: {argv: [mkdir, /drained], harmless: true}}"))
 	require.NoDirExists(t, s.Dir+"/m1/drained")
 	require.NoDirExists(t, s.Dir+"/m1/var/backups/certbook")
 
@@ -120,7 +123,8 @@ exec '`+root+`/usr/bin/`+program+`' "$@"
 		require.False(t, fails(run...))
 		queries := slices.Compact(slices.Sorted(strings.Lines(nodetest.Text(t, s.Dir+"/m1/calls"))))
 		isChange := func(call string) bool {
-			return slices.Contains([]string{"restart", "daemon-reload", "stop", "certs", "init"}, strings.Fields(call)[1])
+			return slices.Contains([]string{"restart", "daemon-reload", "stop", "certs", "init"},
+				strings.Fields(call)[1])
 		}
 		require.Contains(t, queries, "systemctl show\n")
 		for _, query := range slices.DeleteFunc(queries, isChange) {

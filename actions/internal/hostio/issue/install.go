@@ -90,7 +90,8 @@ func (f *Files) Remove(ctx context.Context, h engine.Host, file string) error {
 	return h.Remove(ctx, file, f.Dir)
 }
 
-// Retire moves files aside, so that the program that owns them generates new ones. The step must then call record.Settle.
+// Retire moves files aside, so that the program that owns them generates new ones. The step must then call
+// record.Settle.
 func (f *Files) Retire(ctx context.Context, h engine.Host, files ...string) error {
 	if err := f.check(ctx, h, removals(files)...); err != nil {
 		return err

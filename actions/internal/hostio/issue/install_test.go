@@ -154,7 +154,8 @@ func TestExpiredCertificatesOnlyComeBackInAStoppedCluster(t *testing.T) {
 	require.NoError(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")))
 
 	m2.Runs = true
-	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")), "it or its CA would have expired")
+	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")),
+		"it or its CA would have expired")
 }
 
 func TestRollbackMayOnlyLeaveTheStageThatItsRunHasMade(t *testing.T) {
@@ -165,7 +166,8 @@ func TestRollbackMayOnlyLeaveTheStageThatItsRunHasMade(t *testing.T) {
 	require.NoError(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")))
 
 	m1.Put(etcdCert, c.Etcd.CertPEM(), c.Successor(c.Etcd).CertPEM())
-	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")), "would lose what a later rotation has done")
+	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")),
+		"would lose what a later rotation has done")
 }
 
 func TestRollbackFollowsTheKubeletsLink(t *testing.T) {
@@ -217,5 +219,6 @@ func TestRollbackGivesNoServiceARevokedKey(t *testing.T) {
 
 	order := pki.KeyOrder("").Towards(clustertest.KeyID(c.Etcd), clustertest.KeyID(fresh)).FinishedWith(clustertest.KeyID(fresh))
 	c.Master("m2").Put(pki.OrderFile(pki.EtcdCA), []byte(order))
-	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")), "a key of etcd-ca that a rotation has revoked")
+	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")),
+		"a key of etcd-ca that a rotation has revoked")
 }

@@ -56,7 +56,9 @@ func checkRevokedCAs(ctx context.Context, p engine.Probe, files []record.History
 }
 
 // readVersions returns the present and the old version of each file that gets its old content back.
-func readVersions(ctx context.Context, p engine.Probe, files []record.History) (restored []pki.RestoredFile, err error) {
+func readVersions(
+	ctx context.Context, p engine.Probe, files []record.History,
+) (restored []pki.RestoredFile, err error) {
 	files = slices.DeleteFunc(toRestore(files), func(f record.History) bool { return !wasFile(f) })
 	if len(files) == 0 {
 		return nil, nil
@@ -88,7 +90,9 @@ func certificatesOf(file engine.File) pki.Bundle {
 
 // Rollback restores the files that an operation has replaced, and saves the current ones. A failure in a home
 // directory is no error: it is returned in homes, by user.
-func (f *Files) Rollback(ctx context.Context, h engine.Host, files []record.History) (homes map[string]error, err error) {
+func (f *Files) Rollback(
+	ctx context.Context, h engine.Host, files []record.History,
+) (homes map[string]error, err error) {
 	if err := CheckRollback(ctx, h, files); err != nil {
 		return nil, err
 	}
@@ -118,7 +122,9 @@ func RevertStep(ctx context.Context, h engine.Host, step engine.Attempt) error {
 }
 
 // restoreStepIf is replaced.RestoreStepIf, with the hard links of the files following them.
-func restoreStepIf(ctx context.Context, h engine.Host, step engine.Attempt, allowed func([]record.History) error) error {
+func restoreStepIf(
+	ctx context.Context, h engine.Host, step engine.Attempt, allowed func([]record.History) error,
+) error {
 	held := hardLinks{}
 	err := replaced.RestoreStepIf(ctx, h, step, func(pending []replaced.File) error {
 		var files []record.History
@@ -154,7 +160,9 @@ func overwritten(files []record.History) (paths []string) {
 // toRestore returns the files that differ from their old versions. Those in home directories are only copies,
 // on which no component depends.
 func toRestore(files []record.History) []record.History {
-	return slices.DeleteFunc(slices.Clone(files), func(f record.History) bool { return f.User() != "" || f.IsRestored() })
+	return slices.DeleteFunc(slices.Clone(files), func(f record.History) bool {
+		return f.User() != "" || f.IsRestored()
+	})
 }
 
 // restorations returns the edits that bring back the old versions of files.

@@ -124,7 +124,8 @@ func TestBlocksInEveryForm(t *testing.T) {
 	}
 }
 
-// TestOldProgramsEditALargeValue uses the mawk of Ubuntu 18.04 and kubectl 1.15. The value is indented like a dashboard.
+// TestOldProgramsEditALargeValue uses the mawk of Ubuntu 18.04 and kubectl 1.15. The value is indented like a
+// dashboard.
 func TestOldProgramsEditALargeValue(t *testing.T) {
 	host, at := nodetest.TempHost(t)
 	api, client := apitest.Install(t, at), kubeapi.Admin(host)

@@ -46,7 +46,9 @@ type Printer interface {
 // StartChecker can tell whether a process would start again.
 type StartChecker interface {
 	MayNotStart(ctx context.Context, p engine.Probe) bool
-	CheckStart(ctx context.Context, p engine.Probe, changes []engine.Change) (prepare func(context.Context, engine.Host) error, err error)
+	CheckStart(
+		ctx context.Context, p engine.Probe, changes []engine.Change,
+	) (prepare func(context.Context, engine.Host) error, err error)
 }
 
 // StateKeeper needs the state from before the run for its rollback.

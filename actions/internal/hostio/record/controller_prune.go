@@ -34,8 +34,8 @@ func (o OldCopy) Removal() engine.Change {
 	return engine.Change{Subject: o.Path + " on the controller", Object: "old backup", From: "kept", To: "removed", Why: why}
 }
 
-// OldCopies returns the copies that are beyond the limits, which apply to each file by itself. As on a host, the version
-// before the present one only goes by its age, and only 'certbook prune' removes that of somebody else.
+// OldCopies returns the copies that are beyond the limits, which apply to each file by itself. As on a host, the
+// version before the present one only goes by its age, and only 'certbook prune' removes that of somebody else.
 func (c Controller) OldCopies(f Fetched) (old []OldCopy) {
 	controllerLock.Lock()
 	defer controllerLock.Unlock()

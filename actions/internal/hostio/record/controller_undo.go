@@ -58,7 +58,8 @@ func (c Controller) Undo(ctx context.Context, by Origin, s Selection) (conflicts
 		change := localChange{Origin: by, Path: undo.Path, New: undo.Old, Secret: undo.Secret, Foreign: undo.isForced}
 		errs = append(errs, c.change(&change, undo.restore))
 		if undo.isForced {
-			keptIn := filepath.Dir(cmp.Or(change.copyAt, c.listOf(by.Run))) // Of a removal, there is only the line in the list.
+			// Of a removal, there is only the line in the list.
+			keptIn := filepath.Dir(cmp.Or(change.copyAt, c.listOf(by.Run)))
 			engine.Warn(ctx, display.Message("the rollback overwrites the changes of others to %s; it keeps their versions below %s", undo.Path, keptIn))
 		}
 	}
@@ -202,7 +203,8 @@ func (c localChange) restore() error {
 	if err != nil {
 		return err
 	}
-	inherited := info.Mode() & fs.ModeSetgid // A directory gets this bit from its parent, and the list does not have it.
+	// A directory gets this bit from its parent, and the list does not have it.
+	inherited := info.Mode() & fs.ModeSetgid
 	return os.Chmod(c.Path, fs.FileMode(mode)|inherited)
 }
 

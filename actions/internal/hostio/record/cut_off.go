@@ -10,7 +10,8 @@ import (
 	"certbook/schema/display"
 )
 
-// If a run is killed during a command, the directory of the watch stays, and the record lacks what the command has done.
+// If a run is killed during a command, the directory of the watch stays, and the record lacks what the command has
+// done.
 
 // RunsWithCutOff returns the runs whose backups have guarded a command that was killed.
 func RunsWithCutOff(ctx context.Context, p engine.Probe) (runs []string, _ error) {
@@ -21,19 +22,24 @@ func RunsWithCutOff(ctx context.Context, p engine.Probe) (runs []string, _ error
 	return runs, err
 }
 
-// Unwatched returns a finding for each command whose end nobody has seen, if entries differ from the backup that guarded
-// them. Anybody may have changed those since, so only a forced rollback restores them. steps is a pattern for the
-// directories of steps. The entries in restoring are left out, because a rollback is about to change them.
-func Unwatched(ctx context.Context, p engine.Probe, steps string, restoring []string) (findings []engine.Finding, err error) {
+// Unwatched returns a finding for each command whose end nobody has seen, if entries differ from the backup that
+// guarded them. Anybody may have changed those since, so only a forced rollback restores them. steps is a pattern for
+// the directories of steps. The entries in restoring are left out, because a rollback is about to change them.
+func Unwatched(
+	ctx context.Context, p engine.Probe, steps string, restoring []string,
+) (findings []engine.Finding, err error) {
 	backups, err := readBackups(ctx, p, path.Join(steps+watching+"*", watchedFile))
 	for _, backup := range backups {
 		names, err := backup.differences(ctx, p)
 		if err != nil {
 			return nil, err
 		}
-		if names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(restoring, name) }); len(names) > 0 {
+		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(restoring, name) })
+		if len(names) > 0 {
 			findings = append(findings, engine.Finding{
-				What: display.Message("step %s was cut off, so nobody knows whether it has changed these files, and they stay as they are: %s", backup.Command, Names(names)),
+				What: display.Message(
+					"step %s was cut off, so nobody knows whether it has changed these files, and they stay as they are: %s",
+					backup.Command, Names(names)),
 				Cure: display.Message("compare them with the backup in %s", backup.Copy) + "; " +
 					display.Message("with --force, a rollback restores them, and keeps copies"),
 			})
@@ -90,7 +96,9 @@ func WithCutOff(ctx context.Context, p engine.Probe, runs []string, recorded []C
 }
 
 // assumeChanges returns the changes that the command of one watch may have made.
-func (b *watchedBackup) assumeChanges(ctx context.Context, p engine.Probe, recorded []Change) (changes []Change, _ error) {
+func (b *watchedBackup) assumeChanges(
+	ctx context.Context, p engine.Probe, recorded []Change,
+) (changes []Change, _ error) {
 	after := map[string]Found{}
 	if err := b.readSource(ctx, p, after); err != nil {
 		return nil, err

@@ -28,8 +28,8 @@ type Entry struct {
 	Mode    string `json:"mode,omitempty"`    // octal, without leading zeros
 	Owner   string `json:"owner,omitempty"`   // UID:GID
 
-	// Attributes is a hash of the ACL and of the extended attributes user.*, or NoAttributes. It is "" if the host lacks
-	// the programs to read them.
+	// Attributes is a hash of the ACL and of the extended attributes user.*, or NoAttributes. It is "" if the host
+	// lacks the programs to read them.
 	Attributes string `json:"attributes,omitempty"`
 }
 

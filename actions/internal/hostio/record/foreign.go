@@ -15,8 +15,8 @@ import (
 
 // This file keeps what a rollback overwrites, if that may be the work of somebody else.
 
-// MayBeForeign reports whether the present entry may be the work of somebody else, so that a rollback has to keep a copy
-// if it overwrites the entry. Nobody can tell a command's changes from those that others have made while it ran.
+// MayBeForeign reports whether the present entry may be the work of somebody else, so that a rollback has to keep a
+// copy if it overwrites the entry. Nobody can tell a command's changes from those that others have made while it ran.
 func (h History) MayBeForeign() bool { return h.Conflict || h.Command() != "" || h.endsUnknown() }
 
 // endsUnknown reports whether something is at the path, and the record does not say what the run has left there.
@@ -79,7 +79,8 @@ func noteForeign(ctx context.Context, h engine.Host, dir string, histories []His
 	return appendTo(ctx, h, dir, foreignList, text.String())
 }
 
-// Overwritten returns the changes with which rollbacks have replaced files and links that may have been somebody else's.
+// Overwritten returns the changes with which rollbacks have replaced files and links that may have been somebody
+// else's.
 func Overwritten(ctx context.Context, p engine.Probe) ([]Change, error) {
 	anyStep := path.Join(engine.ReplacedDir, "*", "*")
 	afterFailures, err := readLists(ctx, p, engine.ReplacedList, []string{anyStep + Undone + "*"})
@@ -87,7 +88,9 @@ func Overwritten(ctx context.Context, p engine.Probe) ([]Change, error) {
 		return nil, err
 	}
 	onRequest, err := readLists(ctx, p, foreignList, []string{anyStep})
-	return slices.DeleteFunc(append(afterFailures, onRequest...), func(c Change) bool { return !c.Old.NeedsCopy() }), err
+	return slices.DeleteFunc(append(afterFailures, onRequest...), func(c Change) bool {
+		return !c.Old.NeedsCopy()
+	}), err
 }
 
 // Overwrites returns warnings that name the entries that may be foreign. dir is where their copies are kept.
@@ -103,10 +106,13 @@ func Overwrites(histories []History, dir string) (warnings []string) {
 		}
 	}
 	if len(forced) > 0 {
-		warnings = append(warnings, display.Message("the rollback overwrites the changes of others to %s; it keeps their versions below %s", Names(forced), dir))
+		warnings = append(warnings, display.Message(
+			"the rollback overwrites the changes of others to %s; it keeps their versions below %s",
+			Names(forced), dir))
 	}
 	for _, step := range slices.Sorted(maps.Keys(byCommand)) {
-		warnings = append(warnings, display.Message("the rollback undoes what has changed while step %s ran: %s; it keeps the versions that it replaces below %s",
+		warnings = append(warnings, display.Message(
+			"the rollback undoes what has changed while step %s ran: %s; it keeps the versions that it replaces below %s",
 			step, Names(byCommand[step]), dir))
 	}
 	return warnings

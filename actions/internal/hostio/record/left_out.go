@@ -56,7 +56,8 @@ func (b *watchedBackup) findHolders(
 			continue
 		}
 		hasItsInode := func(e Found) bool { return e.Kind == File && e.Inode.Number == b.LeftOut[name] }
-		isNamed := slices.Contains(b.LeaveOut, b.relative(name)) || slices.Contains(b.LeaveOut, Everywhere+path.Base(name))
+		isNamed := slices.Contains(b.LeaveOut, b.relative(name)) ||
+			slices.Contains(b.LeaveOut, Everywhere+path.Base(name))
 		hasVanished := isNamed && inodes[name] == "" && !slices.ContainsFunc(differing, hasItsInode)
 		for _, entry := range differing {
 			isNew := entry.Kind == File && before[entry.Path].Kind != File

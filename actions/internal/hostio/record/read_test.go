@@ -51,7 +51,8 @@ func TestParseEntries(t *testing.T) {
 	for hashes, want := range map[string]string{sum + "  ./a\n": sum, "": Unreadable, "2d  ./a\n": Unreadable, sum + "  ./c\n": Unreadable} {
 		entries, err := parseEntries(file + hashes)
 		require.NoError(t, err)
-		require.Equal(t, map[string]Found{"a": {Entry: Entry{File, want, "600", "0:0", ""}, Device: "8", Inode: Inode{"17", 2}}}, entries)
+		require.Equal(t, map[string]Found{"a": {Entry: Entry{File, want, "600", "0:0", ""}, Device: "8",
+			Inode: Inode{"17", 2}}}, entries)
 	}
 	for _, text := range []string{file + "b\x00", "f 600\x00./a\x00"} {
 		_, err := parseEntries(text)

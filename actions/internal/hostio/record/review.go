@@ -33,7 +33,8 @@ func NewReview(ctx context.Context, p engine.Probe, histories []History, objecti
 		r.noteHolder(h)
 		if h.losesAttributes {
 			r.Warnings = append(r.Warnings,
-				display.Message("the copy of %s lacks its ACL or its extended attributes; check who can read it", h.label()))
+				display.Message("the copy of %s lacks its ACL or its extended attributes; check who can read it",
+					h.label()))
 		}
 		if !h.IsRestored() {
 			r.pending = append(r.pending, h)
@@ -123,7 +124,8 @@ func (r *Review) noteHolder(h History) {
 		return
 	}
 	r.Findings = append(r.Findings, engine.Finding{
-		What: display.Message("the rollback leaves %s, because it may be all that is left of %s, which is not in the backup",
+		What: display.Message(
+			"the rollback leaves %s, because it may be all that is left of %s, which is not in the backup",
 			h.label(), h.Holds),
 		Cure: display.Message("put %s back, and repeat the rollback", h.Holds),
 	})

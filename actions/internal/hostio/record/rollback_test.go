@@ -313,7 +313,8 @@ func TestForceUndoesAKilledCommand(t *testing.T) {
 
 	rollback.Force = true
 	require.Len(t, nodetest.RunStep(t, rollback, s.host).Done, 5)
-	require.Equal(t, "dir/file:old\nedited:theirs\nemptied:old\nrenamed:old\n", s.shell("grep -r . | sort; test ! -e new"))
+	require.Equal(t, "dir/file:old\nedited:theirs\nemptied:old\nrenamed:old\n",
+		s.shell("grep -r . | sort; test ! -e new"))
 	s.has(engine.ReplacedDir+"/two/undo/srv/edited", "command")
 }
 

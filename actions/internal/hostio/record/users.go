@@ -9,7 +9,8 @@ import (
 	"certbook/engine"
 )
 
-// The files in a home directory are read and written with the rights of its user, and no failure there stops a rollback.
+// The files in a home directory are read and written with the rights of its user, and no failure there stops a
+// rollback.
 
 // InHome runs some work in the home directory of a user, and gives up if that does not respond.
 type InHome func(ctx context.Context, user string, work func(context.Context) error) error
@@ -59,7 +60,9 @@ func AllHistories(ctx context.Context, p engine.Probe, inHome InHome, changes []
 func unreadable(changes []Change, why error) (histories []History) {
 	for _, c := range changes {
 		if !slices.ContainsFunc(histories, func(h History) bool { return h.Name == c.Name }) {
-			h := History{Changes: []Change{c}, Name: c.Name, Want: c.Old, Base: c, Source: c.Copy(), Saved: c.Old, Err: why}
+			h := History{
+				Changes: []Change{c}, Name: c.Name, Want: c.Old, Base: c, Source: c.Copy(), Saved: c.Old, Err: why,
+			}
 			histories = append(histories, h)
 		}
 	}
@@ -78,7 +81,9 @@ func RestoreAll(
 	}
 	homes = map[string]error{}
 	for _, user := range slices.Sorted(maps.Keys(pending)) { // Root is the first.
-		failure := inHome.Do(ctx, user, func(ctx context.Context) error { return Restore(ctx, h, user, save, pending[user]) })
+		failure := inHome.Do(ctx, user, func(ctx context.Context) error {
+			return Restore(ctx, h, user, save, pending[user])
+		})
 		if user == "" {
 			err = failure
 		} else if failure != nil {

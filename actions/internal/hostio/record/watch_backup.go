@@ -121,8 +121,11 @@ func addByPath(entries, more map[string]Found) {
 }
 
 // saveNewer copies the entries into dir that have changed since the backup. If the command changes one of them too,
-// a rollback has to bring back this version, and not that of the backup. all also has the entries that other steps guard.
-func (b *watchedBackup) saveNewer(ctx context.Context, h engine.Host, command, dir string, entries, all map[string]Found) error {
+// a rollback has to bring back this version, and not that of the backup. all also has the entries that other steps
+// guard.
+func (b *watchedBackup) saveNewer(
+	ctx context.Context, h engine.Host, command, dir string, entries, all map[string]Found,
+) error {
 	saved, err := Tree(ctx, h, b.Copy, nil)
 	if err != nil {
 		return err
@@ -130,7 +133,8 @@ func (b *watchedBackup) saveNewer(ctx context.Context, h engine.Host, command, d
 	var newer []Found
 	for name, entry := range entries {
 		old := saved[b.relative(name)]
-		hasAttributes := entry.Attributes == old.Attributes && name != b.root // The copy lacks those of the source itself.
+		// The copy lacks those of the source itself.
+		hasAttributes := entry.Attributes == old.Attributes && name != b.root
 		if entry.hasContentOf(old.Entry) && hasAttributes {
 			b.originals[name] = old.Path
 		} else if entry.Kind != Absent && !IsLog(name) {

@@ -36,8 +36,9 @@ type Request struct {
 
 // Old is what a host no longer keeps.
 type Old struct {
-	Dirs       []string
-	Foreign    map[string][]string    // by entry of Dirs: the files of which it may have the only copy of somebody's version
+	Dirs []string
+	// by entry of Dirs: the files of which it may have the only copy of somebody's version
+	Foreign    map[string][]string
 	LastCopies []credentials.LastCopy // These keys keep their directories out of Dirs.
 }
 

@@ -40,7 +40,9 @@ func (s site) write(run, name string) *replaced.Stash {
 // old returns the directories that go, relative to their parent.
 func (s site) old(parent, run, backup string) (names []string) {
 	limits := record.Limits{Keep: 1, KeepFor: nodetest.Day}
-	old, err := retention.Find(s.Context(), s.host, retention.Request{Limits: limits, Parent: parent, Run: run, Backup: backup})
+	old, err := retention.Find(s.Context(), s.host, retention.Request{
+		Limits: limits, Parent: parent, Run: run, Backup: backup,
+	})
 	require.NoError(s, err)
 	for _, dir := range old.Dirs {
 		names = append(names, dir[len(parent)+1:])

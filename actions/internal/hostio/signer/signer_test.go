@@ -53,7 +53,8 @@ func issue(t *testing.T, kinds ...string) {
 			require.False(t, c.IsCA)
 			require.Equal(t, key, c.RawSubjectPublicKeyInfo)
 			nodetest.Put(t, at("/a.crt"), string(certificate.EncodeChain([]*x509.Certificate{c})), 0o600)
-			openssl(fmt.Sprintf("verify -attime %d -CAfile ca.crt -purpose sslserver -verify_hostname a.example a.crt", now.Unix()+60))
+			openssl(fmt.Sprintf("verify -attime %d -CAfile ca.crt -purpose sslserver -verify_hostname a.example a.crt",
+				now.Unix()+60))
 		}
 		_, err = ca.Issue(t.Context(), like, key, now.Add(11*nodetest.Day), nodetest.Day)
 		require.ErrorContains(t, err, "CA ca expired on")

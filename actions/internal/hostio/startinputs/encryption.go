@@ -50,8 +50,8 @@ func (p *process) examineEncryption(ctx context.Context, file string, found stat
 			"and then restart kube-apiserver yourself with '%s'", export, p.restartCommand))
 }
 
-// provesLoad reports whether the output of encryption.sh shows that the API server uses the present file. Since 1.34, the
-// metrics have the hash of the loaded config. Before, they only have the time of the last automatic reload.
+// provesLoad reports whether the output of encryption.sh shows that the API server uses the present file. Since 1.34,
+// the metrics have the hash of the loaded config. Before, they only have the time of the last automatic reload.
 func provesLoad(output string, file state) bool {
 	hash, metrics, _ := strings.Cut(output, " ")
 	if strings.Contains(metrics, "_last_config_info{") {

@@ -50,7 +50,9 @@ func (p *process) inputsOfFlags() (inputs []input) {
 		return presumedInputs(p.args)
 	}
 	if dir := p.args.Value("data-dir"); p.name == kube.Etcd && !kubeapi.Simulated(p.probe) {
-		inputs = append(inputs, input{path: path.Join(dir, "member/snap/db"), namedBy: "--data-dir", format: etcdData, changesRoutinely: true})
+		inputs = append(inputs, input{
+			path: path.Join(dir, "member/snap/db"), namedBy: "--data-dir", format: etcdData, changesRoutinely: true,
+		})
 	}
 	for _, flag := range flagNames(p.args) {
 		format, isInput := formatOfFlag(flag)
@@ -66,7 +68,9 @@ func (p *process) inputsOfFlags() (inputs []input) {
 		}
 		isOfCluster := format == pemFile && !strings.HasPrefix(flag, "oidc-") || strings.HasSuffix(flag, "kubeconfig")
 		for _, file := range filesOfFlag(p.args, flag) {
-			inputs = append(inputs, input{path: file, namedBy: "--" + flag, format: format, changesRoutinely: isOfCluster})
+			inputs = append(inputs, input{
+				path: file, namedBy: "--" + flag, format: format, changesRoutinely: isOfCluster,
+			})
 		}
 	}
 	return inputs

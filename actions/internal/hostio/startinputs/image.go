@@ -85,7 +85,8 @@ func (p *process) examineImage(reference, policy, runningID string) {
 	needed := pull{runtime: p.restart.Node.Runtime, process: p.name, image: reference, isMissing: isMissing}
 	switch {
 	case isMissing && policy == never:
-		p.refuse(display.Message("the image %s is missing, and its imagePullPolicy is Never", reference), needed.byHand())
+		p.refuse(display.Message("the image %s is missing, and its imagePullPolicy is Never", reference),
+			needed.byHand())
 	case isMissing || policy == always:
 		p.pulls = append(p.pulls, needed)
 	case runningID != "" && !slices.ContainsFunc(named, isRunning):

@@ -89,13 +89,16 @@ func (p *process) examineLostFlags(loaded loadedUnit) {
 		}
 	}
 	// Without one of these flags, the kubelet would leave the cluster, or stop its static pods.
-	vital := slices.DeleteFunc(slices.Clone(lost), func(flag string) bool { return flag != "--config" && flag != "--kubeconfig" })
+	vital := slices.DeleteFunc(slices.Clone(lost), func(flag string) bool {
+		return flag != "--config" && flag != "--kubeconfig"
+	})
 	hasOwnName := loaded.get("Node") != "" && !strings.EqualFold(loaded.get("Node"), loaded.get("Host"))
 	if hasOwnName && p.args.Value("hostname-override") == "" {
 		vital = append(vital, "--hostname-override="+loaded.get("Node"))
 	}
 	if len(vital) > 0 {
-		p.refuse(display.Message("it runs with %s, which its unit and environment files no longer set", display.Names(vital, 0)),
+		p.refuse(display.Message("it runs with %s, which its unit and environment files no longer set",
+			display.Names(vital, 0)),
 			display.Message("put back the drop-in 10-kubeadm.conf or /var/lib/kubelet/kubeadm-flags.env; 'ps -fww -C kubelet' shows the old flags"))
 	}
 	if len(lost) > 0 && !p.hasNewInput {
@@ -113,13 +116,15 @@ func (p *process) examineSettings(ctx context.Context, config kubeletConfig, loa
 	configFile := config[0].Path
 	if loaded.get("Swap") != "" && !layout.Kubelet.SwapAllowed {
 		p.refuse(display.Message("swap is enabled"),
-			display.Message("run 'swapoff -a' and remove the swap from /etc/fstab, or set failSwapOn: false in %s", configFile))
+			display.Message("run 'swapoff -a' and remove the swap from /etc/fstab, or set failSwapOn: false in %s",
+				configFile))
 	}
 	hasStaticPods := slices.ContainsFunc(layout.Pods.Manifests, func(m kube.Manifest) bool {
 		return m.Unit == "" && slices.Contains(kube.Components(), m.Component)
 	})
 	if hasStaticPods && cmp.Or(p.args.Value("pod-manifest-path"), config.setting("staticPodPath", "")) == "" {
-		p.refuse(display.Message("%s has no staticPodPath, and without it the kubelet stops the control plane", configFile),
+		p.refuse(display.Message("%s has no staticPodPath, and without it the kubelet stops the control plane",
+			configFile),
 			display.Message("set staticPodPath: %s in %s", layout.ManifestsDir, configFile))
 	}
 	if p.hasNewInput {
@@ -150,13 +155,15 @@ func (p *process) tryKubelet(ctx context.Context, programFile string, inputs []i
 			argv = append(argv, "--"+flag+"=", "--logtostderr=true")
 		}
 	}
-	out, err := p.probe.Query(ctx, engine.Script("check the kubelet's flags and configuration", tryKubeletScript, argv...))
+	out, err := p.probe.Query(ctx,
+		engine.Script("check the kubelet's flags and configuration", tryKubeletScript, argv...))
 	status, log, _ := strings.Cut(string(out.Stdout), "\n")
 	const timedOut = "124"
 	if err != nil || status == "" || status == timedOut {
 		return
 	}
-	if version, i := kubeletVersion().FindStringSubmatch(log), slices.Index(p.changed, programFile); version != nil && i >= 0 {
+	version, i := kubeletVersion().FindStringSubmatch(log), slices.Index(p.changed, programFile)
+	if version != nil && i >= 0 {
 		p.changed[i] += " " + version[1]
 	}
 

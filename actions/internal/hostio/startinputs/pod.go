@@ -53,15 +53,16 @@ func (p *process) examinePod(ctx context.Context, m kube.Manifest, running cri.C
 	p.obstacles = append(p.obstacles, p.kubeletObstacles()...)
 	p.examineImage(m.Image, pullPolicyOf(containers[i]), running.ImageID)
 	if getsNewPod := p.restart.RecreatesPods || p.isPending(m.Path); getsNewPod {
-		for _, other := range slices.Concat(containers[:i], containers[i+1:], document.Items(pod, "spec", "initContainers")) {
+		for _, other := range slices.Concat(containers[:i], containers[i+1:],
+			document.Items(pod, "spec", "initContainers")) {
 			p.examineImage(document.Text(other, "image"), pullPolicyOf(other), "")
 		}
 		p.examineImage(p.sandboxImage(), ifNotPresent, "")
 	}
 }
 
-// wouldGetNewManifest reports whether an earlier step of a plan copies another manifest into place, which may name other
-// inputs. That is not so if a rotation only edits the flags for a CA.
+// wouldGetNewManifest reports whether an earlier step of a plan copies another manifest into place, which may name
+// other inputs. That is not so if a rotation only edits the flags for a CA.
 func (p *process) wouldGetNewManifest(m kube.Manifest) bool {
 	replacesIt := func(c engine.Change) bool { return c.Path == m.Path && (c.Content != nil || c.Restarts != "") }
 	return p.isPlan && slices.ContainsFunc(p.runChanges, replacesIt)
@@ -185,7 +186,8 @@ func (h *host) missingResolvConf(ctx context.Context, file string) []obstacle {
 		return nil
 	}
 	return []obstacle{{
-		display.Message("%s (resolvConf) is missing, and without it the kubelet cannot create containers", display.Line(file)),
+		display.Message("%s (resolvConf) is missing, and without it the kubelet cannot create containers",
+			display.Line(file)),
 		display.Message("put that file back, or set resolvConf in the kubelet's configuration to one that exists and run 'systemctl restart kubelet'"),
 	}}
 }

@@ -52,8 +52,8 @@ const (
 	required need = iota
 	optional
 
-	// presumed is for an argument of an unknown program that looks like a configuration file. The program may do without
-	// it, so it only counts as missing if its directory has changed since the start.
+	// presumed is for an argument of an unknown program that looks like a configuration file. The program may do
+	// without it, so it only counts as missing if its directory has changed since the start.
 	presumed
 )
 
@@ -118,7 +118,8 @@ func (p *process) refuseInput(in input, fault string) {
 	case program:
 		fix = display.Message("install the package of %s again", file)
 	case etcdData:
-		fix = display.Message("take a snapshot while this etcd member is still running, and then put its data directory back")
+		fix = display.Message(
+			"take a snapshot while this etcd member is still running, and then put its data directory back")
 	}
 	p.refuse(display.Message("%s (%s) %s", file, display.Line(in.namedBy), fault), fix)
 }

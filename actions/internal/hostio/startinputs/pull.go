@@ -34,7 +34,8 @@ func pullAll(ctx context.Context, p engine.Probe, pulls []pull, onlyWarns bool) 
 	pulls = slices.CompactFunc(pulls, func(a, b pull) bool { return a.image == b.image })
 	for _, one := range pulls {
 		if one.isMissing && inrun.IsPlan(p) {
-			engine.Warn(ctx, display.Message("the image %s is missing; the run pulls it first, and stops if it cannot", one.image))
+			engine.Warn(ctx,
+				display.Message("the image %s is missing; the run pulls it first, and stops if it cannot", one.image))
 		}
 	}
 	return func(ctx context.Context, h engine.Host) error {
@@ -50,7 +51,8 @@ func pullAll(ctx context.Context, p engine.Probe, pulls []pull, onlyWarns bool) 
 }
 
 // needsLogin matches the answer of a registry that wants credentials.
-var needsLogin = lazy.Regexp(`(?i)unauthorized|authorization failed|no basic auth|access denied|no pull access|forbidden`)
+var needsLogin = lazy.Regexp(
+	`(?i)unauthorized|authorization failed|no basic auth|access denied|no pull access|forbidden`)
 
 func (one pull) run(ctx context.Context, h engine.Host) error {
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
@@ -108,5 +110,6 @@ func (one pull) byHand() string {
 		save = "ctr -n k8s.io images export image.tar " + name
 		load = "ctr -n k8s.io images import --base-name " + repository + " image.tar"
 	}
-	return display.Message("run '%s' on a machine that has the image, copy that file to this node, and run '%s'", save, load)
+	return display.Message("run '%s' on a machine that has the image, copy that file to this node, and run '%s'",
+		save, load)
 }

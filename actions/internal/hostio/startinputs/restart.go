@@ -71,7 +71,8 @@ func (r Restart) IsDoubtful(ctx context.Context, p engine.Probe) bool {
 // ObstacleToKubelet returns an error if the kubelet is running, and would not start again.
 func ObstacleToKubelet(ctx context.Context, p engine.Probe) error {
 	obstacles := obstaclesOf(Restart{Units: []string{kubelet}}.examine(ctx, p))
-	if len(obstacles) == 0 || startup.KubeletIsDown(ctx, p, kube.Layout{}) { // One that keeps exiting is active at times.
+	if len(obstacles) == 0 || startup.KubeletIsDown(ctx, p, kube.Layout{}) {
+		// One that keeps exiting is active at times.
 		return nil
 	}
 	return obstacles[0]
@@ -82,8 +83,8 @@ func KubeletGetsNewSettings(ctx context.Context, p engine.Probe) bool {
 	return Restart{Units: []string{kubelet}}.examine(ctx, p)[0].hasNewInput
 }
 
-// RepairSparesKubelet reports whether a repair must leave a running kubelet alone, and warns if so. Without a kubelet, it
-// could not restart the control plane either.
+// RepairSparesKubelet reports whether a repair must leave a running kubelet alone, and warns if so. Without a kubelet,
+// it could not restart the control plane either.
 func RepairSparesKubelet(ctx context.Context, p engine.Probe) bool {
 	if !inrun.IsRepair(p) {
 		return false

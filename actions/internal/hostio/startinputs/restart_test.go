@@ -30,8 +30,10 @@ func TestRandomDamage(t *testing.T) {
 	}
 	s := newSite(t)
 	restart := s.apiServer("", "--audit-policy-file=/site/overridden", "--audit-policy-file", "/site/audit.yaml",
-		"--token_auth_file=/site/tokens.csv", "--oidc-ca-file=/site/with space.crt", "--tls-sni-cert-key=/in/image.crt,/site/sni.key:a",
-		"--admission-control-config-file=/site/admission.yaml", "--audit-log-path=/site/no.log", "--log-file=/site/no.log",
+		"--token_auth_file=/site/tokens.csv", "--oidc-ca-file=/site/with space.crt",
+		"--tls-sni-cert-key=/in/image.crt,/site/sni.key:a",
+		"--admission-control-config-file=/site/admission.yaml",
+		"--audit-log-path=/site/no.log", "--log-file=/site/no.log",
 		"--cloud-provider=external", "--cloud-config=/site/unread")
 	damages := []func(name string){
 		s.remove,
@@ -113,10 +115,14 @@ func TestImages(t *testing.T) {
 
 func TestNamesOfImages(t *testing.T) {
 	img := image{"docker.io/library/haproxy:latest", "a.test:5000/b/c:1", "a.test/c@sha256:12", "sha256:34"}
-	for _, same := range []string{"haproxy", "docker.io/haproxy", "library/haproxy:latest", "a.test:5000/b/c:1", "b/c:1", "a.test/c:9@sha256:12"} {
+	for _, same := range []string{
+		"haproxy", "docker.io/haproxy", "library/haproxy:latest", "a.test:5000/b/c:1", "b/c:1", "a.test/c:9@sha256:12",
+	} {
 		require.True(t, img.matches(same), same)
 	}
-	for _, other := range []string{"haproxy:2", "proxy", "quay.io/haproxy", "a.test:5000/b/c", "a.test:5000/b/c:1@sha256:56"} {
+	for _, other := range []string{
+		"haproxy:2", "proxy", "quay.io/haproxy", "a.test:5000/b/c", "a.test:5000/b/c:1@sha256:56",
+	} {
 		require.False(t, img.matches(other), other)
 	}
 }
@@ -128,7 +134,8 @@ func TestEncryptionConfig(t *testing.T) {
 		return fmt.Sprintf(prefix+"last_config_info{hash=\"sha256:%x\"} 1\n", sha256.Sum256([]byte(text)))
 	}
 	reloaded := func(status string, after time.Duration) string {
-		return fmt.Sprintf(prefix+"automatic_reload_last_timestamp_seconds{status=%q} %g\n", status, float64(time.Now().Add(after).Unix()))
+		return fmt.Sprintf(prefix+"automatic_reload_last_timestamp_seconds{status=%q} %g\n",
+			status, float64(time.Now().Add(after).Unix()))
 	}
 	s := newSite(t)
 	s.put("keys.yaml", config)
@@ -137,7 +144,9 @@ func TestEncryptionConfig(t *testing.T) {
 		s.put("metrics", proof)
 		require.NoError(t, s.check(restart), proof)
 	}
-	for _, metrics := range []string{"", loaded("old"), reloaded("success", -time.Minute), reloaded("failure", time.Minute)} {
+	for _, metrics := range []string{
+		"", loaded("old"), reloaded("success", -time.Minute), reloaded("failure", time.Minute),
+	} {
 		s.put("metrics", metrics)
 		require.ErrorContains(t, s.check(restart), "export the Secrets", metrics)
 	}
@@ -194,7 +203,8 @@ esac`)
 	require.NoError(t, err)
 	require.NoError(t, running.Start())
 	defer func() { stdin.Close(); _ = running.Wait() }()
-	s.put("properties", fmt.Sprintf("Id=kubelet.service\nFragmentPath=@/kubelet.service\nMainPID=%d\n", running.Process.Pid))
+	s.put("properties",
+		fmt.Sprintf("Id=kubelet.service\nFragmentPath=@/kubelet.service\nMainPID=%d\n", running.Process.Pid))
 
 	restart := Restart{Units: []string{kubelet}}
 	require.ErrorContains(t, s.check(restart), "it runs with --hostname-override=other.test, which")
@@ -234,7 +244,8 @@ func TestBalancerJudgesItsConfig(t *testing.T) {
 	s.put("properties", "Id=haproxy.service\nFragmentPath=@/haproxy.service\n")
 	s.put("haproxy.service", unit)
 	s.program("id", "echo 0")
-	s.program("haproxy", `[ "$4" = -c ] && grep -q bind "$3" || { printf '[ALERT] %s\n' 'unknown keyword' 'Fatal errors'; exit 1; }`)
+	s.program("haproxy",
+		`[ "$4" = -c ] && grep -q bind "$3" || { printf '[ALERT] %s\n' 'unknown keyword' 'Fatal errors'; exit 1; }`)
 	restart := Restart{Units: []string{"haproxy"}}
 	s.put("a.cfg", "bind")
 	require.NoError(t, s.check(restart))
@@ -252,6 +263,7 @@ func TestValuesOfAnAuditPolicy(t *testing.T) {
 		`level: None, resources: [{group: apps/v1}]`: `has the invalid group "apps/v1"`,
 		`level: None, omitStages: [Received]`:        `has the invalid stage "Received"`,
 	} {
-		require.Equal(t, want, faultOfDocument([]byte("{apiVersion: v1, kind: Policy, rules: [{"+rule+"}]}"), auditPolicy))
+		require.Equal(t, want,
+			faultOfDocument([]byte("{apiVersion: v1, kind: Policy, rules: [{"+rule+"}]}"), auditPolicy))
 	}
 }

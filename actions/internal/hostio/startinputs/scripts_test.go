@@ -9,5 +9,6 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestRandomDamage, TestEncryptionConfig, TestUnits, TestBalancerJudgesItsConfig, TestKubeletJudgesItsSettings)
+	hosttest.EachShell(t, TestRandomDamage, TestEncryptionConfig, TestUnits,
+		TestBalancerJudgesItsConfig, TestKubeletJudgesItsSettings)
 }

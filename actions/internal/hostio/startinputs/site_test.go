@@ -19,7 +19,8 @@ import (
 	machine "certbook/engine/host"
 )
 
-// site is a plan on this machine, whose files and stand-ins for programs are in one directory. In texts, @ stands for that.
+// site is a plan on this machine, whose files and stand-ins for programs are in one directory. In texts, @ stands for
+// that.
 type site struct {
 	engine.Host
 	t   *testing.T
@@ -34,7 +35,8 @@ func newSite(t *testing.T) *site {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })
 	s := &site{Host: h, t: t, dir: t.TempDir()}
-	s.program("systemctl", `printf '%s\n' LoadState=loaded ActiveState=active ExecMainStartTimestampMonotonic=1; cat @/properties`)
+	s.program("systemctl",
+		`printf '%s\n' LoadState=loaded ActiveState=active ExecMainStartTimestampMonotonic=1; cat @/properties`)
 	s.program("kubectl", "cat @/metrics")
 	s.program("docker", `if [ "$1" = pull ]; then cat @/registry && echo "$2" >>@/pulled; else cat @/images; fi`)
 	s.put("properties", "")
@@ -74,7 +76,9 @@ func (s *site) apiServer(pullPolicy string, flags ...string) Restart {
 	running := cri.UnitProcess(kube.APIServer, "c1", time.Now().Add(-time.Hour))
 	running.ImageID = "sha256:aa"
 	return Restart{Components: []string{kube.APIServer}, Node: Node{
-		Layout:  kube.Survey([]kube.File{{Path: "/etc/kubernetes/manifests/kube-apiserver.yaml", Data: []byte(manifest)}}),
+		Layout: kube.Survey([]kube.File{
+			{Path: "/etc/kubernetes/manifests/kube-apiserver.yaml", Data: []byte(manifest)},
+		}),
 		Runtime: node.Containers{Tool: "docker", Runtime: kube.Runtime{Kind: kube.Docker}},
 		Running: node.Listing{running},
 	}}

@@ -60,7 +60,8 @@ func (p *process) examineUnit(ctx context.Context, name string) {
 		p.examineInputs(ctx, inputs)
 		return
 	case len(command) == 0 && loaded.get("Program") != "":
-		p.refuse(display.Message("its unit has no ExecStart"), display.Message("correct the files that 'systemctl cat %s' shows", name))
+		p.refuse(display.Message("its unit has no ExecStart"),
+			display.Message("correct the files that 'systemctl cat %s' shows", name))
 		return
 	case len(command) == 0:
 		return
@@ -91,17 +92,22 @@ func (p *process) examineUnit(ctx context.Context, name string) {
 
 // readDefinition parses a service as systemd would after a daemon-reload, and returns its unit and environment files.
 // isKnown is false unless it has got the content of all that exist.
-func (p *process) readDefinition(ctx context.Context, loaded loadedUnit) (s unitfile.Service, inputs []input, isKnown bool) {
+func (p *process) readDefinition(
+	ctx context.Context, loaded loadedUnit,
+) (s unitfile.Service, inputs []input, isKnown bool) {
 	files, err := p.unitFiles(ctx, loaded)
 	if err != nil {
 		return s, nil, false
 	}
 	if len(files) == 0 {
-		return s, []input{{path: loaded.get("FragmentPath"), namedBy: display.Message("its unit"), format: anyFile}}, false
+		unitFile := input{path: loaded.get("FragmentPath"), namedBy: display.Message("its unit"), format: anyFile}
+		return s, []input{unitFile}, false
 	}
 	for _, file := range files {
 		s.Read(file.Data)
-		inputs = append(inputs, input{path: file.Path, namedBy: display.Message("its unit"), format: anyFile, need: optional})
+		inputs = append(inputs, input{
+			path: file.Path, namedBy: display.Message("its unit"), format: anyFile, need: optional,
+		})
 	}
 	isUnknown := func(f engine.File) bool { return f.Err != "" || f.Pending }
 	if slices.ContainsFunc(files, isUnknown) {

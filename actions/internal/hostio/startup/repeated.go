@@ -62,16 +62,22 @@ func (w *Watch) checkRepeatedErrors(ctx context.Context) error {
 func (w *Watch) judgeErrors(r records, name string, now time.Time) error {
 	ofKubelet := matching(logLines(r.text("kubelet", name)), podFails().MatchString)
 	if line := w.repeatedAmong(ofKubelet, now); line != "" {
-		return blockedError{display.Errorf("the kubelet cannot start %s; its log repeats: %s", name, quoted([]string{quote(line)}))}
+		return blockedError{
+			display.Errorf("the kubelet cannot start %s; its log repeats: %s", name, quoted([]string{quote(line)})),
+		}
 	}
 
 	wasHarmless := map[string]bool{}
 	for _, line := range logLines(r.text("earlier", name)) {
 		wasHarmless[withoutNumbers(line)] = !fatal().MatchString(line)
 	}
-	own := slices.DeleteFunc(logLines(r.text("own", name)), func(line string) bool { return wasHarmless[withoutNumbers(line)] })
+	own := slices.DeleteFunc(logLines(r.text("own", name)), func(line string) bool {
+		return wasHarmless[withoutNumbers(line)]
+	})
 	if line := w.repeatedAmong(own, now); line != "" {
-		return blockedError{display.Errorf("%s does not become healthy; its log repeats: %s", name, quoted([]string{quote(line)}))}
+		return blockedError{
+			display.Errorf("%s does not become healthy; its log repeats: %s", name, quoted([]string{quote(line)})),
+		}
 	}
 	return nil
 }

@@ -75,7 +75,9 @@ func (a *restartEtcd) MayNotStart(ctx context.Context, p engine.Probe) bool {
 }
 
 // CheckStart gives the engine an error if a running unit would not start again.
-func (a *restartEtcd) CheckStart(ctx context.Context, p engine.Probe, changes []engine.Change) (startinputs.Preparation, error) {
+func (a *restartEtcd) CheckStart(
+	ctx context.Context, p engine.Probe, changes []engine.Change,
+) (startinputs.Preparation, error) {
 	restart := startinputs.Restart{NoDaemonReload: true}
 	for _, change := range changes {
 		restart.Units = append(restart.Units, change.Subject)

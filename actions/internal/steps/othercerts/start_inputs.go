@@ -17,7 +17,9 @@ func (l List) MayNotStart(ctx context.Context, p engine.Probe) bool {
 }
 
 // checkStart examines the services that some changes restart, directly or by replacing their certificates.
-func (l List) checkStart(ctx context.Context, p engine.Probe, changes []engine.Change) (startinputs.Preparation, error) {
+func (l List) checkStart(
+	ctx context.Context, p engine.Probe, changes []engine.Change,
+) (startinputs.Preparation, error) {
 	names := map[method][]string{}
 	for _, e := range l.entries() {
 		s := e.service()
@@ -39,12 +41,16 @@ func restartOf(ctx context.Context, p engine.Probe, units, containers []string) 
 }
 
 // CheckStart returns an error if a running service would not start again.
-func (a *reloadOthers) CheckStart(ctx context.Context, p engine.Probe, changes []engine.Change) (startinputs.Preparation, error) {
+func (a *reloadOthers) CheckStart(
+	ctx context.Context, p engine.Probe, changes []engine.Change,
+) (startinputs.Preparation, error) {
 	return a.checkStart(ctx, p, changes)
 }
 
 // CheckStart returns an error if a running service would not start again.
-func (a *renewOthers) CheckStart(ctx context.Context, p engine.Probe, changes []engine.Change) (startinputs.Preparation, error) {
+func (a *renewOthers) CheckStart(
+	ctx context.Context, p engine.Probe, changes []engine.Change,
+) (startinputs.Preparation, error) {
 	if !a.Reload {
 		return nil, nil
 	}
