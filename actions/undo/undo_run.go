@@ -298,7 +298,9 @@ func such(files []record.History) string {
 
 // passOver leaves out files in home directories that cannot be restored, and reports why:
 // users who change their own files must not block a rollback.
-func (a *UndoRun) passOver(ctx context.Context, p engine.Probe, files []record.History) (rest []record.History, found []engine.Finding, err error) {
+func (a *UndoRun) passOver(
+	ctx context.Context, p engine.Probe, files []record.History,
+) (rest []record.History, found []engine.Finding, err error) {
 	for _, f := range files {
 		why := a.homes[f.User()]
 		switch {
