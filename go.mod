@@ -17,7 +17,7 @@ require (
 	github.com/spf13/pflag v1.0.9 // cobra's flags
 	github.com/standard-webhooks/standard-webhooks/libraries v1.3.0 // signed webhooks; by the authors of that standard, needs nothing else
 	golang.org/x/crypto v0.58.0 // ssh
-	golang.org/x/sys v0.49.0 // the lock of a log; pseudo-terminals in tests
+	golang.org/x/sys v0.49.0 // the lock of a log; extended attributes; pseudo-terminals in tests
 	golang.org/x/term v0.47.0 // is this a terminal; read a passphrase
 	golang.org/x/text v0.43.0 // which characters take two columns on a terminal; UTF-16
 	gopkg.in/yaml.v3 v3.0.1 // documents with the place of every value

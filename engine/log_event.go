@@ -64,7 +64,7 @@ type Event struct {
 	Attempt   int            `json:"attempt,omitempty"` // from 1
 	Message   string         `json:"message,omitempty"`
 	Error     string         `json:"error,omitempty"`
-	Changes   []Change       `json:"changes,omitempty"`  // planned or intended
+	Changes   []Change       `json:"changes,omitempty"`  // planned or intended; on revert-failed: the files that are restored
 	Done      []Change       `json:"done,omitempty"`     // made and verified
 	Removed   []string       `json:"removed,omitempty"`  // at the end of a step: see StepReport.Removed
 	Warnings  []string       `json:"warnings,omitempty"` // on step-intent: those of its changes; on run-started: those about the documents

@@ -180,10 +180,12 @@ func (t *timeline) addRevert(e Event, now int) {
 		if !change.undone {
 			t.undoneSpans.add(change.at, now)
 			change.undone = e.Kind == StepReverted
+			change.done = stillInPlace(change.done, change.intent, e.Changes)
 		}
 	}
 	for _, result := range own.results {
 		result.Warnings = withNew(result.Warnings, e.Warnings)
+		result.dropUndone(e.Changes)
 	}
 	if e.Kind != StepReverted || e.Tolerated { // A step with on_error: warn is still shown as failed.
 		return

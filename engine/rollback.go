@@ -306,9 +306,11 @@ func (s *stepRun) endRevert(err error) {
 	onlyThisStep := !s.reverting // It has failed with on_error: warn, and the play goes on.
 	e := Event{Kind: StepReverted, Attempt: s.attempt, Millis: s.Now().Sub(s.started).Milliseconds(), Tolerated: onlyThisStep}
 	e.Warnings = s.warnings
+	e.Changes = undoneDespite(err)
 	for _, report := range s.h.reports {
 		if report.ID == s.step.ID {
 			report.Warnings = withNew(report.Warnings, s.warnings)
+			report.dropUndone(e.Changes)
 		}
 	}
 	if err == nil {

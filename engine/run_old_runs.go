@@ -12,6 +12,35 @@ import (
 // This file is the only place where a run removes what earlier runs have left on a host, unless a step is there for
 // that purpose. So plans and summaries name every such removal.
 
+// pruner is an action that removes old versions of files on the controller, which the engine cannot reach.
+type pruner interface {
+	// Pruned names what Apply has removed. Before Apply, it names what that would remove.
+	Pruned() []string
+}
+
+func (s *stepRun) prunedByAction() []string {
+	if action, ok := s.action.(pruner); ok {
+		return action.Pruned()
+	}
+	return nil
+}
+
+// HasAction reports whether the playbook has a step with an action for this host.
+func (r readOnly) HasAction(name string) bool {
+	s := r.step()
+	if s == nil {
+		return false
+	}
+	for _, play := range s.plan.Plays {
+		for _, step := range stepsOn(s.h.name, play.Steps) {
+			if step.Action == name && step.Off == "" && slices.Contains(play.Hosts(), s.h.name) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // removeOldRuns removes the directories of old runs after a step has made its changes, and records where the step
 // saves files. A failure is a warning, because the work of the step does not depend on this.
 func (s *stepRun) removeOldRuns(ctx context.Context) (removed, warnings []string) {
@@ -29,9 +58,9 @@ func (s *stepRun) removeOldRuns(ctx context.Context) (removed, warnings []string
 		_, err = host.Exec(ctx, Command{Argv: argv})
 	}
 	if err != nil {
-		return nil, []string{oldRunsWarning(err)}
+		return s.prunedByAction(), []string{oldRunsWarning(err)}
 	}
-	return dirs, nil
+	return append(dirs, s.prunedByAction()...), nil
 }
 
 // noteOperation tells later runs which attempt this one resumes, so that they keep the files of both.
@@ -49,6 +78,7 @@ func (s *stepRun) endInPlan(ctx context.Context, status Status, e Event, res Res
 	if err != nil {
 		e.Removed, res.Warnings = nil, append(slices.Clone(res.Warnings), oldRunsWarning(err))
 	}
+	e.Removed = append(e.Removed, s.prunedByAction()...)
 	s.end(status, e, res)
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/hostio/localfile"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine/system"
@@ -176,7 +177,11 @@ func (f file) save(text []byte, now time.Time) (old string, err error) {
 			return old, err
 		}
 	}
-	if err := system.Replace(real, data, 0); err != nil {
+	attributes, err := localfile.AttributesOf(real)
+	if err != nil {
+		return old, err
+	}
+	if err := localfile.Replace(real, data, 0, attributes); err != nil {
 		return old, err
 	}
 	return old, giveToCaller(filepath.Dir(real), real, old)

@@ -56,6 +56,7 @@ type CopyFile struct {
 	cas       []*x509.Certificate       // of the cluster
 	context   string                    // of the administrator in src, if it is not the current one
 	fetches   *sync.Map                 // All steps of a run share it; see checkOtherHosts.
+	pruned    []string                  // see Pruned
 	workspace engine.Workspace
 
 	hasDirectory bool // The last Check has found that dest must be written, and that its directory exists.
@@ -516,6 +517,7 @@ func (a *CopyFile) Apply(ctx context.Context, h engine.Host) error {
 			return fmt.Errorf("%s: %w", d.path, err)
 		}
 		a.written[d.path] = true
+		a.warnOfLostGroup(ctx, h, have, d)
 		return nil
 	})
 	return err

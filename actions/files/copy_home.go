@@ -147,3 +147,15 @@ func (a *CopyFile) byHand(d destination) string {
 	}
 	return display.Message("replace it with '%s'", command)
 }
+
+// warnOfLostGroup says so if a user could not give a new file the group that had access to the old one.
+func (a *CopyFile) warnOfLostGroup(ctx context.Context, p engine.Probe, old *engine.File, d destination) {
+	if d.user == "" || old == nil || old.Mode&0o070 == 0 {
+		return
+	}
+	now, _ := a.readFile(ctx, p.LookAs(d.user), d.path) // The next Check reports an error.
+	if now != nil && now.GID != old.GID {
+		engine.Warn(ctx, display.Message("%s has lost its group %d, because %s is not in that group; check who can read it",
+			d.path, old.GID, d.user))
+	}
+}

@@ -41,15 +41,23 @@ func (a *CopyFile) checkPull(ctx context.Context, p engine.Probe, src source) (r
 		info, err := os.Lstat(a.Dest)
 		a.replacesLink = err == nil && info.Mode()&fs.ModeSymlink != 0
 		res.Changes = []engine.Change{{Subject: a.Dest + " on the controller", Object: fetchedFile, Controller: controller.Abs(a.Dest), From: problem, To: "as in " + a.Src}}
-		for _, old := range a.oldCopies(p) {
-			res.Changes = append(res.Changes, old.Removal())
-		}
+		a.notePruned(a.oldCopies(p))
 		return nil
 	})
 	if a.replacesLink { // Following it would let whoever has made the link choose a file for root to write.
 		res.Warnings = append(res.Warnings, display.Message("dest: the symbolic link %s on the controller is replaced by a file, and its target stays as it is", a.Dest))
 	}
 	return res, err
+}
+
+// Pruned tells the engine which old versions of a fetched file the step removes.
+func (a *CopyFile) Pruned() []string { return a.pruned }
+
+func (a *CopyFile) notePruned(copies []record.OldCopy) {
+	a.pruned = nil
+	for _, old := range copies {
+		a.pruned = append(a.pruned, old.Removal().Subject)
+	}
 }
 
 // oldCopies returns the old versions of dest that are removed when it is written.
@@ -134,9 +142,10 @@ func (a *CopyFile) pull(ctx context.Context, h engine.Host) error {
 		if err := a.Controller.Write(record.OriginOf(a.workspace, h), a.Dest, data, a.mode(), a.Secret); err != nil {
 			return fmt.Errorf("dest on the controller: %w", err)
 		}
+		a.notePruned(old)
 		if err := record.RemoveCopies(old); err != nil {
-			engine.Warn(ctx,
-				display.Message("cannot remove the files of old runs, which contain private keys: %v", err))
+			a.pruned = nil
+			engine.Warn(ctx, display.Message("cannot remove the files of old runs, which contain private keys: %v", err))
 		}
 		return nil
 	})

@@ -38,7 +38,8 @@ func (a *RestoreDir) Restore(ctx context.Context, h engine.Host, earlier engine.
 func (a *BackupDir) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
 	revertErr := issue.RevertStep(ctx, h, earlier)
 	unknown, err := record.Unwatched(ctx, h, record.Pattern(earlier.Workspace.Replaced()), nil)
-	return errors.Join(revertErr, record.AsError(unknown), err)
+	leftOut, leftOutErr := record.Unrestorable(ctx, h, record.Pattern(earlier.Workspace.Replaced()))
+	return errors.Join(revertErr, record.AsError(unknown), err, record.AsError(leftOut), leftOutErr)
 }
 
 // attemptOf returns the attempt of the present run, which has written some files. Their hashes are only in the record.

@@ -108,6 +108,7 @@ func ProcessUses(ctx context.Context, p engine.Probe, running []cri.Container, l
 			use.State = string(kube.ByVersion)
 			use.Reason = fmt.Sprintf("it was started at %s, and reloads %s by itself in this version, which a handshake cannot show",
 				since.Format(time.RFC3339), r.Path)
+		case age.WasRestored(ctx, p, since, f):
 		default:
 			use.State = string(kube.Stale)
 			use.Reason = fmt.Sprintf("it was started at %s, but %s was written at %s: it still uses the old one",

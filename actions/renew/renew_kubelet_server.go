@@ -246,6 +246,7 @@ func (a *RenewKubeletServer) regenerate(ctx context.Context, h engine.Host, reti
 		_ = record.Settle(ctx, h, a.files.Dir, a.workspace.Step, retired...)
 		return err
 	}
+	record.Inherit(ctx, h, a.files.Dir, retired...)
 	return record.Settle(ctx, h, a.files.Dir, "", retired...)
 }
 

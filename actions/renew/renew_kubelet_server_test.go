@@ -266,3 +266,13 @@ func TestForeignServingCertificateIsNeitherReplacedNorRestored(t *testing.T) {
 	require.NoError(t, step.Revert(t.Context(), h))
 	require.Empty(t, nodetest.Text(t, at("/restarts")))
 }
+
+func TestTheKubeletsNewKeyKeepsItsReaders(t *testing.T) {
+	h, at := ownKubelet(t, time.Now().AddDate(0, 0, 10), true)
+	require.NoError(t, os.Chmod(at(kubeletKey), 0o640))
+	nodetest.RunStep(t, kubeletServer(), h)
+	require.Equal(t, nodetest.Text(t, at("/next/kubelet.key")), nodetest.Text(t, at(kubeletKey)))
+	info, err := os.Stat(at(kubeletKey))
+	require.NoError(t, err)
+	require.Equal(t, os.FileMode(0o640), info.Mode())
+}

@@ -34,7 +34,8 @@ func RestoreStepIf(ctx context.Context, h engine.Host, earlier engine.Attempt, a
 	if len(changes) == 0 && len(earlier.Replaced) > 0 {
 		return fmt.Errorf("the old files in %s have been removed", dir)
 	}
-	return reversal{host: h, dir: dir, logged: earlier.Replaced, allowed: allowed}.undo(ctx, changes)
+	r := reversal{host: h, dir: dir, logged: earlier.Replaced, allowed: allowed}
+	return r.undo(ctx, changes)
 }
 
 // reversal is the rollback of one step.
@@ -43,23 +44,48 @@ type reversal struct {
 	dir     string            // the directory of the step
 	logged  map[string]string // the hashes in the log, by path
 	allowed func([]File) error
+
+	restored []string // the names of the entries that are known to be restored
 }
 
-func (r reversal) undo(ctx context.Context, changes []record.Change) error {
+func (r *reversal) undo(ctx context.Context, changes []record.Change) error {
 	var errs []error
 	for user, own := range record.ByUser(changes) {
 		undo := func(ctx context.Context) error { return r.undoAs(ctx, user, own) }
 		errs = append(errs, record.InHome(InHome).Do(ctx, user, undo))
 	}
-	return errors.Join(errs...)
+	if err := errors.Join(errs...); err != nil {
+		return &partialError{err, r.restored}
+	}
+	return nil
+}
+
+// partialError is the error of a rollback that may have restored some of its files.
+type partialError struct {
+	error
+	restored []string
+}
+
+// Restored is described at [engine.Reverter].
+func (e *partialError) Restored() []string { return e.restored }
+
+func (e *partialError) Unwrap() error { return e.error }
+
+func (r *reversal) noteRestored(histories []record.History) {
+	for _, h := range histories {
+		if h.IsRestored() {
+			r.restored = append(r.restored, h.Name)
+		}
+	}
 }
 
 // undoAs undoes the changes that were made with the rights of one user.
-func (r reversal) undoAs(ctx context.Context, user string, changes []record.Change) error {
+func (r *reversal) undoAs(ctx context.Context, user string, changes []record.Change) error {
 	histories, err := record.Histories(ctx, r.host, changes)
 	if err != nil {
 		return err
 	}
+	r.noteRestored(histories)
 	histories, outlived, err := withoutOutlived(ctx, r.host, user, histories)
 	if err != nil {
 		return err
@@ -73,7 +99,7 @@ func (r reversal) undoAs(ctx context.Context, user string, changes []record.Chan
 	return errors.Join(r.restore(ctx, user, histories), record.AsError(review.Findings), NotRestored(outlived))
 }
 
-func (r reversal) objection(h record.History) string {
+func (r *reversal) objection(h record.History) string {
 	if h.Conflict {
 		return record.ObjectToConflict(h)
 	}
@@ -97,7 +123,7 @@ func withoutOutlived(ctx context.Context, p engine.Probe, user string, histories
 
 // restore restores entries, and then compares them with the record. It saves no copy of what an action has written, so
 // that it also works if the disk is nearly full.
-func (r reversal) restore(ctx context.Context, user string, histories []record.History) error {
+func (r *reversal) restore(ctx context.Context, user string, histories []record.History) error {
 	if len(histories) == 0 {
 		return nil
 	}
@@ -118,6 +144,7 @@ func (r reversal) restore(ctx context.Context, user string, histories []record.H
 	errs := []error{record.Restore(ctx, r.host, user, "", histories)}
 
 	histories, err = record.Histories(ctx, r.host, changes)
+	r.noteRestored(histories)
 	for _, h := range histories {
 		if !h.IsRestored() {
 			errs = append(errs, display.Errorf("%s is not restored; %s", h.Name, h.Base.WhereOldIs()))

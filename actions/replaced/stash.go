@@ -155,7 +155,8 @@ func (s *Stash) Revert(ctx context.Context, h engine.Host) error {
 		return !isOwn[c.Name] && !isDirectory
 	})
 	all := func([]File) error { return nil }
-	return errors.Join(append(errs, reversal{host: h, dir: s.Dir, allowed: all}.undo(ctx, changes))...)
+	r := reversal{host: h, dir: s.Dir, allowed: all}
+	return errors.Join(append(errs, r.undo(ctx, changes))...)
 }
 
 // revertUnrecorded deals with a file that the record lacks. Usually the step has failed before it could write that file.

@@ -45,6 +45,13 @@ func (a *UndoRun) choose(ctx context.Context, p engine.Probe) (files []record.Hi
 		keptIn = a.files.Dir
 	}
 	res.Warnings = append(res.Warnings, record.Overwrites(pending, keptIn)...)
+	for _, run := range a.runs() {
+		leftOut, err := record.Unrestorable(ctx, p, path.Join(engine.ReplacedDir, run, "*"))
+		if err != nil {
+			return nil, res, err
+		}
+		res.Findings = append(res.Findings, leftOut...)
+	}
 	if a.Force { // The files include what killed commands have changed.
 		return files, res, nil
 	}

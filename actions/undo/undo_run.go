@@ -12,9 +12,11 @@ import (
 
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/record"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -135,7 +137,8 @@ func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]record.History, e
 			return hasChange || a.logged(run)[f.Name] != "" && slices.Contains(a.runs()[:i], f.Base.Run())
 		}
 		if len(a.logged(run)) > 0 && !slices.ContainsFunc(files, kept) {
-			return nil, fmt.Errorf("cannot undo the run: its files in %s have been removed (keep_for and keep_backups say how long they are kept)", path.Join(engine.ReplacedDir, run))
+			return nil, &engine.ObsoleteError{What: fmt.Sprintf("cannot undo the run: its files in %s have been removed "+
+				"(keep_for and keep_backups say how long they are kept)", path.Join(engine.ReplacedDir, run))}
 		}
 	}
 	return files, nil
@@ -237,6 +240,7 @@ func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []record.Hist
 			saved = append(saved, f.Source)
 		}
 	}
+	hasAlteredCopy := len(problems) > 0
 	if len(changed) > 0 {
 		problem, err := a.changedSince(ctx, p, changed)
 		if err != nil {
@@ -253,10 +257,15 @@ func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []record.Hist
 			problems = append(problems, e+display.Message("; use --force to restore it anyway"))
 		}
 	}
-	if len(problems) > 0 {
-		return errors.New(strings.Join(problems, "; "))
+	if len(problems) == 0 {
+		return nil
 	}
-	return nil
+	err = errors.New(strings.Join(problems, "; "))
+	if hasAlteredCopy { // Force does not restore that.
+		return err
+	}
+	withForce := advice.Advice{Text: display.Message("to restore the old files all the same"), Set: "force=true"}
+	return refusal.Final(err, withForce)
 }
 
 // changedSince says that files were changed since the run, and by which other run.

@@ -10,6 +10,7 @@ import (
 	"certbook/actions/replaced"
 	"certbook/actions/restart"
 	"certbook/engine"
+	"certbook/schema/advice"
 
 	"github.com/stretchr/testify/require"
 )
@@ -113,4 +114,27 @@ func TestRootsKubeconfigBlocksNoRollback(t *testing.T) {
 	require.Regexp(t, "leaves /root/.kube/config", res.Findings)
 	require.Equal(t, "edited", nodetest.Text(t, at("/root/.kube/config")))
 	require.Equal(t, "old", nodetest.Text(t, at("/etc/a.conf")))
+}
+
+func TestARefusalSaysWhetherForceHelps(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/file"), "old", 0o600)
+	s := replaced.Stash{Dir: engine.Workspace{Run: "run", Step: "step"}.Replaced()}
+	require.NoError(t, s.Write(t.Context(), h, "/file", []byte("new"), engine.FileOptions{}))
+	undo := &UndoRun{Run: "run", Hashes: map[string]string{"/file": engine.Withheld}, now: time.Now}
+	var known interface{ WayOut() advice.Advice }
+
+	nodetest.Put(t, at("/file"), "theirs", 0o600)
+	_, err := undo.Check(t.Context(), h)
+	require.ErrorAs(t, err, &known)
+	require.Equal(t, []string{"force=true"}, known.WayOut().Set.List())
+
+	nodetest.Put(t, at(s.Dir+"/file"), "altered", 0o600)
+	_, err = undo.Check(t.Context(), h)
+	require.ErrorContains(t, err, "altered")
+	require.NotErrorAs(t, err, &known)
+
+	require.NoError(t, os.RemoveAll(at(engine.ReplacedDir)))
+	_, err = undo.Check(t.Context(), h)
+	require.ErrorAs(t, err, new(*engine.ObsoleteError))
 }

@@ -96,3 +96,9 @@ func Resumed(p engine.Probe) (past Past) {
 	}
 	return past
 }
+
+// HasAction reports whether the playbook has a step with an action for this host.
+func HasAction(p engine.Probe, name string) bool {
+	run, ok := p.(interface{ HasAction(string) bool })
+	return ok && run.HasAction(name)
+}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Announce saves some entries in the directory of a step, and records that the caller is about to replace each of them
@@ -21,6 +22,26 @@ func Announce(ctx context.Context, h engine.Host, dir string, next Entry, names 
 		drafts = append(drafts, draft{Change: change, original: old.Path})
 	}
 	return add(ctx, h, dir, drafts)
+}
+
+// Inherit gives files that their owner has made again the attributes of their old versions in the directory of a
+// step. The new files work without them, so a failure is a warning.
+func Inherit(ctx context.Context, h engine.Host, dir string, names ...string) {
+	for _, name := range names {
+		saved := copyIn(dir, name, File)
+		found, err := Read(ctx, h, name, saved)
+		old, now := found[saved], found[name]
+		differs := old.Mode != now.Mode || old.Owner != now.Owner || old.Attributes != now.Attributes
+		if err == nil && old.Kind == File && now.Kind == File && differs {
+			_, err = h.Exec(ctx, engine.Command{Argv: []string{
+				"cp", "--attributes-only", "--preserve=mode,ownership,xattr", "-T", "--", h.Path(saved), h.Path(name),
+			}})
+		}
+		if err != nil {
+			engine.Warn(ctx,
+				display.Message("%s has lost the mode, the owner or the ACL of its old version %s: %v", name, saved, err))
+		}
+	}
 }
 
 // Settle records what has taken the place of files that were removed for their owner to make new ones. From then on,

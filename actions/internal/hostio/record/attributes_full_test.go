@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"certbook/actions/files"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
@@ -72,4 +73,55 @@ func TestANewFileInheritsItsACL(t *testing.T) {
 	require.NoError(t, s.host.Install(t.Context(), "/srv/tls/plain", "/srv/tls/new", engine.FileOptions{Mode: 0o640}))
 	s.shell("touch tls/touched; chmod 640 tls/touched")
 	require.Equal(t, s.shell("getfacl -cn tls/touched"), s.shell("getfacl -cn tls/new"))
+}
+
+func TestAFetchedFileKeepsItsAttributes(t *testing.T) {
+	for _, name := range []string{"key", "plain"} {
+		for _, meanwhile := range []string{"true", "rm tls/" + name, "setfacl -m u:6543:r tls/" + name + "; : >tls/" + name} {
+			s := siteWithAttributes(t)
+			s.shell("chown 1234:50 tls/*")
+			before := s.attributes()
+			c, step := record.Controller{RunDir: t.TempDir()}, record.Origin{Run: "run", Step: "fetch", Host: "m1"}
+			require.NoError(t, c.Write(step, s.at("/srv/tls/"+name), []byte("old"), 0, false))
+			require.Equal(t, before, s.attributes())
+
+			require.NoError(t, c.Write(step, s.at("/srv/tls/"+name), []byte("new"), 0o600, false))
+			s.shell(meanwhile)
+			_, err := c.Undo(t.Context(), record.Origin{}, record.Selection{Runs: []string{"run"}, Host: "m1", Force: true})
+			require.NoError(t, err)
+			require.Equal(t, before, s.attributes(), meanwhile)
+		}
+	}
+}
+
+// The user daemon has the ID 1 and the home /usr/sbin.
+func TestARollbackInAHomeNeverWidensAccess(t *testing.T) {
+	hosttest.Needs(t, "root", "setfacl")
+	for _, mode := range []string{"", "0600", "0640"} {
+		for _, c := range []struct{ prepare, want, problem string }{
+			{"chmod 640 $f", "1:1 640", ""},
+			{"setfacl -m u:4321:r $f", "1:1 640\nuser:4321:r--", ""},
+			{"chgrp 0 $f", "1:1 600", ""},
+			{"chgrp 33 $f; chmod 640 $f", "1:1 600", "does not get its owner 1:33 back"},
+		} {
+			const file = "f=../usr/sbin/config; "
+			s := newSite(t, "/usr/sbin/config")
+			s.put("/srv/src", "new")
+			s.shell(file + "chmod 755 ../usr; chown -R 1:1 ../usr/sbin; " + c.prepare)
+			w := engine.Workspace{Run: "run", Step: "copy"}
+			a := files.CopyFileSpec("").New(w).(*files.CopyFile)
+			a.From, a.To, a.Src, a.Dest, a.Users, a.Mode = "host", "host", "/srv/src", "config", []string{"daemon"}, mode
+			s.apply(w, a)
+			s.has("/usr/sbin/config", "new")
+
+			if err := a.Revert(t.Context(), s.host); c.problem == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, c.problem)
+				require.NotRegexp(t, "somebody|is not restored", err.Error())
+			}
+			s.has("/usr/sbin/config", "old")
+			require.Equal(t, c.want+"\n", s.shell(file+"stat -c '%u:%g %a' $f; getfacl -cn $f | sed -n /4321/p"), mode)
+		}
+	}
 }

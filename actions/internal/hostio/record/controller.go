@@ -13,6 +13,7 @@ import (
 
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/localfile"
 	"certbook/engine"
 	"certbook/engine/system"
 )
@@ -48,6 +49,9 @@ type localChange struct {
 
 	// Foreign is set if the old entry is the version of somebody else, which a forced rollback has overwritten.
 	Foreign bool `json:"foreign,omitempty"`
+
+	// Attributes are those of the old file. Release 0.9.0 has not recorded them.
+	Attributes *localfile.Attributes `json:"attributes,omitempty"`
 
 	copyAt   string // where Copy is now
 	isForced bool   // Undoing the change overwrites the version of somebody else.
@@ -104,7 +108,7 @@ func (c Controller) locate(run, listed string) string {
 	return listed
 }
 
-// Write replaces a file of the controller as system.Replace does, creates its directory, and records both.
+// Write replaces a file of the controller with one that has the same attributes, creates its directory, and records both.
 func (c Controller) Write(by Origin, name string, data []byte, mode fs.FileMode, isSecret bool) error {
 	controllerLock.Lock()
 	defer controllerLock.Unlock()
@@ -114,15 +118,14 @@ func (c Controller) Write(by Origin, name string, data []byte, mode fs.FileMode,
 	}
 	change := localChange{Origin: by, Path: name, New: Entry{Kind: File, Content: controller.HashOf(data)}, Secret: isSecret}
 	return c.change(&change, func() error {
-		old, statErr := os.Lstat(name)
-		err := system.Replace(name, data, mode)
-		replacesFile := statErr == nil && old.Mode().IsRegular()
-		keepsOwner := replacesFile && !isSecret && os.Geteuid() == 0
-		if err == nil && keepsOwner {
-			user, group, _ := system.Owner(old)
-			return os.Lchown(name, user, group)
+		attributes, err := localfile.AttributesOf(name)
+		if err != nil {
+			return err
 		}
-		return err
+		if attributes != nil && isSecret { // The owner of the old file must not get the secret.
+			attributes.User = os.Geteuid()
+		}
+		return localfile.Replace(name, data, mode, attributes)
 	})
 }
 
@@ -147,6 +150,9 @@ func (c Controller) change(change *localChange, do func() error) error {
 	}
 	var content []byte
 	if change.Old, content, err = readLocal(change.Path); err != nil {
+		return err
+	}
+	if change.Attributes, err = localfile.AttributesOf(change.Path); err != nil {
 		return err
 	}
 	if change.Old.NeedsCopy() {

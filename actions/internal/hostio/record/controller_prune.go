@@ -88,3 +88,10 @@ func RemoveCopies(copies []OldCopy) error {
 	}
 	return nil
 }
+
+// isPruned reports whether the copy of a change is gone, and not just in another exchange directory.
+func (c localChange) isPruned() bool {
+	_, copyErr := os.Lstat(c.copyAt)
+	_, topErr := os.Lstat(filepath.Join(c.copyAt, "..", "..", "..")) // RemoveCopies never removes this directory.
+	return errors.Is(copyErr, fs.ErrNotExist) && topErr == nil
+}

@@ -13,8 +13,8 @@ import (
 	"strconv"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/hostio/localfile"
 	"certbook/engine"
-	"certbook/engine/system"
 	"certbook/schema/display"
 )
 
@@ -41,6 +41,9 @@ func (c Controller) Pending(ctx context.Context, s Selection) (files []PendingFi
 		files = append(files, PendingFile{Path: undo.Path, IsNew: undo.Old.Kind == Absent})
 		if undo.Old.Kind == File {
 			_, damage := undo.readCopy()
+			if damage != nil && undo.isPruned() {
+				damage = &engine.ObsoleteError{What: damage.Error()}
+			}
 			err = errors.Join(err, damage)
 		}
 	}
@@ -222,7 +225,14 @@ func (c localChange) restoreContent() error {
 	if err != nil {
 		return err
 	}
-	return system.Replace(c.Path, content, 0o600)
+	present, err := localfile.AttributesOf(c.Path) // They are the old ones, with what others have changed since.
+	if err != nil {
+		return err
+	}
+	if present == nil || c.isForced {
+		return localfile.Replace(c.Path, content, 0o600, cmp.Or(c.Attributes, present))
+	}
+	return localfile.Replace(c.Path, content, 0o600, present)
 }
 
 // readCopy returns the content of the old file.

@@ -67,7 +67,8 @@ func Histories(ctx context.Context, p engine.Probe, changes []Change) ([]History
 			histories = append(histories, History{Name: now.nameOf(c), Now: entry})
 		}
 		history := &histories[indexOf[entry.Path]]
-		history.Changes = append(history.Changes, c.completedFrom(saved[c.Copy()].Entry))
+		old := saved[c.Copy()].Entry
+		history.Changes = append(history.Changes, c.completedFrom(old).closedToOtherGroup(ctx, asUser, old, entry.Entry))
 	}
 	for i := range histories {
 		histories[i].decide()

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"certbook/engine"
@@ -19,11 +20,20 @@ type Departure struct {
 	Successor string // the inode that was at the path afterwards; "" if there was none
 }
 
-// readLeftOut returns the inodes of the files that the backup leaves out, by their real paths.
-func (b *watchedBackup) readLeftOut(ctx context.Context, p engine.Probe) (map[string]string, error) {
-	inodes := map[string]string{}
+// maxHashed is the size up to which a file that leave_out names is hashed, so that it is recognized if it is put back.
+const maxHashed = 64 << 10
+
+// isNamed reports whether leave_out names a file itself, and not its directory.
+func (b *watchedBackup) isNamed(name string) bool {
+	return slices.Contains(b.LeaveOut, b.relative(name)) || slices.Contains(b.LeaveOut, Everywhere+path.Base(name))
+}
+
+// readLeftOut returns the files that the backup leaves out, by their real paths. If a file is not hashed, its size
+// and its modification time stand for its content.
+func (b *watchedBackup) readLeftOut(ctx context.Context, p engine.Probe) (map[string]Found, error) {
+	files := map[string]Found{}
 	if len(b.LeaveOut) == 0 {
-		return inodes, nil
+		return files, nil
 	}
 	args := []string{p.Path(b.root), "-false"}
 	for _, name := range b.LeaveOut {
@@ -34,11 +44,25 @@ func (b *watchedBackup) readLeftOut(ctx context.Context, p engine.Probe) (map[st
 		}
 	}
 	out, err := p.Query(ctx, engine.Script("list the files that are left out", leftOutScript, args...))
-	for line := range strings.Lines(string(out.Stdout)) {
-		inode, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		inodes[path.Join(b.root, name)] = inode
+	if err != nil {
+		return nil, err
 	}
-	return inodes, err
+	var small []string
+	for line := range strings.Lines(string(out.Stdout)) {
+		words := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 7)
+		if len(words) != 7 {
+			continue
+		}
+		name := path.Join(b.root, words[6])
+		entry := Entry{Kind: File, Mode: words[2], Owner: words[3], Content: words[4] + " " + words[5]}
+		files[name] = Found{Entry: entry, Path: name, Device: words[0], Inode: Inode{Number: words[1]}}
+		if size, _ := strconv.Atoi(words[4]); size <= maxHashed && b.isNamed(name) {
+			small = append(small, name)
+		}
+	}
+	hashed, err := Read(ctx, p, small...)
+	maps.Copy(files, hashed)
+	return files, err
 }
 
 // findHolders returns those of the differing entries that may hold a file which the backup leaves out, by path.
@@ -50,19 +74,18 @@ func (b *watchedBackup) findHolders(
 	if len(b.LeftOut) == 0 || len(differing) == 0 {
 		return holders, nil
 	}
-	inodes, err := b.readLeftOut(ctx, p)
+	now, err := b.readLeftOut(ctx, p)
 	for _, name := range slices.Sorted(maps.Keys(b.LeftOut)) {
-		if inodes[name] == b.LeftOut[name] {
+		successor := now[name].Inode.Number
+		if successor == b.LeftOut[name] {
 			continue
 		}
 		hasItsInode := func(e Found) bool { return e.Kind == File && e.Inode.Number == b.LeftOut[name] }
-		isNamed := slices.Contains(b.LeaveOut, b.relative(name)) ||
-			slices.Contains(b.LeaveOut, Everywhere+path.Base(name))
-		hasVanished := isNamed && inodes[name] == "" && !slices.ContainsFunc(differing, hasItsInode)
+		hasVanished := b.isNamed(name) && successor == "" && !slices.ContainsFunc(differing, hasItsInode)
 		for _, entry := range differing {
 			isNew := entry.Kind == File && before[entry.Path].Kind != File
 			if hasItsInode(entry) || hasVanished && isNew {
-				holders[entry.Path] = Departure{Path: name, Successor: inodes[name]}
+				holders[entry.Path] = Departure{Path: name, Successor: successor}
 			}
 		}
 	}

@@ -31,6 +31,7 @@ func NewReview(ctx context.Context, p engine.Probe, histories []History, objecti
 	for _, h := range histories {
 		r.noteEditsOfOthers(h)
 		r.noteHolder(h)
+		r.noteLostOwner(h)
 		if h.losesAttributes {
 			r.Warnings = append(r.Warnings,
 				display.Message("the copy of %s lacks its ACL or its extended attributes; check who can read it",

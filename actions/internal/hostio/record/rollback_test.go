@@ -11,7 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"certbook/actions/files"
+	"certbook/actions/internal/hostio/age"
 	"certbook/actions/internal/hostio/record"
+	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/actions/replaced"
 	"certbook/actions/undo"
@@ -331,4 +333,60 @@ func TestOldVersionsOfAFetchedFile(t *testing.T) {
 	left, err := filepath.Glob(c.Exchange + "/.replaced/*")
 	require.NoError(t, err)
 	require.Equal(t, []string{c.Exchange + "/.replaced/3", c.Exchange + "/.replaced/5"}, left)
+	_, _, err = c.Pending(t.Context(), record.Selection{Runs: []string{"2"}, Host: "m1", Force: true})
+	require.ErrorAs(t, err, new(*engine.ObsoleteError))
+}
+
+func TestAChangedFileThatIsLeftOutIsNamed(t *testing.T) {
+	for _, c := range []struct{ first, second, named string }{
+		{"rm ca.key", "", "/srv/ca.key (it is gone)"},
+		{"chmod g+r ca.key", "", "/srv/ca.key (it had the mode 600"},
+		{"printf new >ca.key", "touch other", "/srv/ca.key"},
+		{"echo more >>tmp/key", "", "/srv/tmp/key"},
+		{"touch etcd/ca.key", "", "/srv/etcd/ca.key (it did not exist)"},
+		{"ln -s ../ca.key etcd/ca.key", "", "/srv/etcd/ca.key (it did not exist)"},
+		{"cp ca.key ..; rm ca.key", "cp ../ca.key .", ""},
+		{"echo more >>tmp/a.log; touch tmp/new", "", ""},
+	} {
+		s := newSite(t, "/srv/ca.key", "/srv/tmp/key", "/srv/tmp/a.log", "/srv/etcd/peer.key")
+		backup, _ := s.backUp("**/ca.key", "tmp")
+		s.command(func() { s.shell(c.first) })
+		s.command(func() { s.shell(c.second) })
+
+		rollback := undo.UndoRunSpec(time.Now).New(engine.Workspace{Run: "two", Step: "undo"}).(*undo.UndoRun)
+		rollback.Run = "run"
+		res, err := rollback.Check(t.Context(), s.host)
+		require.NoError(t, err)
+		for _, err := range []error{record.AsError(res.Findings), backup.Revert(t.Context(), s.host)} {
+			if c.named == "" {
+				require.NoError(t, err, c.first)
+			} else {
+				require.ErrorContains(t, err, "the backup leaves them out: "+c.named)
+			}
+		}
+	}
+}
+
+func TestOnlyAProcessThatHasReadTheOldVersionIsCurrent(t *testing.T) {
+	for _, byCommand := range []bool{false, true} {
+		s := newSite(t, "/srv/file")
+		before := time.Now().Add(-time.Minute)
+		require.NoError(t, os.Chtimes(s.at("/srv/file"), time.Time{}, before.Add(-time.Minute)))
+		isCurrent := func(started time.Time) bool {
+			return age.WasRestored(t.Context(), s.host, started, kube.File{Path: "/srv/file"})
+		}
+		var step engine.Reverter
+		var between time.Time
+		if byCommand {
+			step, _ = s.backUp()
+			s.command(func() { s.put("/srv/file", "new"); between = time.Now() })
+		} else {
+			step, between = s.write("/srv/file"), time.Now()
+		}
+		require.False(t, isCurrent(before))
+		require.NoError(t, step.Revert(t.Context(), s.host))
+		require.True(t, isCurrent(before))
+		require.False(t, isCurrent(between), "it has read the new version")
+		require.False(t, isCurrent(before.Add(-time.Hour)), "it has read an even older version")
+	}
 }

@@ -98,8 +98,12 @@ func (w *watch) begin(ctx context.Context, earlier []engine.Attempt) error {
 		if err != nil {
 			return err
 		}
-		maps.DeleteFunc(leftOut, func(name, _ string) bool { return w.guardOf(name) != nil })
-		g.backup.LeftOut = leftOut
+		g.backup.LeftOut, g.backup.Unsaved = map[string]string{}, map[string]Entry{}
+		for name, file := range leftOut {
+			if w.guardOf(name) == nil && !IsWithin(name, engine.LockDir) {
+				g.backup.LeftOut[name], g.backup.Unsaved[name] = file.Inode.Number, file.Entry
+			}
+		}
 
 		own := maps.Clone(w.before)
 		maps.DeleteFunc(own, func(name string, _ Found) bool { return w.guardOf(name) != g })
@@ -179,7 +183,10 @@ func (w *watch) finish(ctx context.Context) (changed []string, err error) {
 			return changed, err
 		}
 	}
-	return changed, nil
+	for _, g := range w.guards {
+		err = errors.Join(err, w.noteLeftOut(ctx, g))
+	}
+	return changed, err
 }
 
 // findHolders is [watchedBackup.findHolders] for all backups.

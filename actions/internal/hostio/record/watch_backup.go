@@ -22,6 +22,8 @@ type Backup struct {
 	// These are only set in the directory of a watch.
 	Command string            `json:"command,omitempty"`
 	LeftOut map[string]string `json:"left_out,omitempty"` // by real path: the inodes of the files that are left out
+	Unsaved map[string]Entry  `json:"unsaved,omitempty"`  // by real path: the states of those files
+	Root    string            `json:"root,omitempty"`     // the real path of the source
 	Newer   map[string]Entry  `json:"newer,omitempty"`    // by relative path: what differed from the copy before the command
 	Linked  map[string]Inode  `json:"linked,omitempty"`   // by real path: the files that had hard links
 
@@ -42,9 +44,9 @@ const (
 	watchedFile = ".certbook-watched"
 )
 
-// readBackups reads the descriptions that match a pattern.
-func readBackups(ctx context.Context, p engine.Probe, pattern string) (backups []Backup, err error) {
-	files, err := p.ReadFiles(ctx, pattern)
+// readBackups reads the descriptions that match some patterns.
+func readBackups(ctx context.Context, p engine.Probe, patterns ...string) (backups []Backup, err error) {
+	files, err := p.ReadFiles(ctx, patterns...)
 	for _, f := range files {
 		data, err := wholeContent(ctx, p, f)
 		if err != nil {
@@ -152,7 +154,7 @@ func (b *watchedBackup) saveNewer(
 			copies = append(copies, engine.Copy{Src: entry.Path, Dst: b.originals[entry.Path]})
 		}
 	}
-	b.Command = command
+	b.Command, b.Root = command, b.root
 	b.noteDifferences(saved, all)
 	description, err := json.Marshal(b.Backup)
 	if err != nil {

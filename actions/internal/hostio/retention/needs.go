@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"maps"
@@ -23,8 +24,9 @@ const (
 
 // needs is what the record of a host says about the directories of its runs.
 type needs struct {
-	runs    map[string]bool     // A rollback of the present files needs these.
-	foreign map[string][]string // by run: the files of which it may have the only copy of somebody's version
+	runs     map[string]bool     // A rollback of the present files needs these.
+	renewals map[string]bool     // These have replaced a certificate by the present one.
+	foreign  map[string][]string // by run: the files of which it may have the only copy of somebody's version
 }
 
 // readNeeds compares the record with the host. The present run may yet fail, so the files count as it has found them.
@@ -57,7 +59,12 @@ func readNeeds(ctx context.Context, p engine.Probe, present string) (needs, erro
 		}
 	}
 
-	n := needs{runs: writersOf(files, slices.DeleteFunc(changes, isPresent)), foreign: map[string][]string{}}
+	changes = slices.DeleteFunc(changes, isPresent)
+	n := needs{runs: writersOf(files, changes), foreign: map[string][]string{}}
+	if n.renewals, err = findRenewals(ctx, p, files, changes); err != nil {
+		return needs{}, err
+	}
+	operations.addOtherAttempts(n.renewals)
 	cutOff, err := record.RunsWithCutOff(ctx, p)
 	for _, run := range cutOff { // Only their copies have what a killed command has destroyed.
 		n.runs[run] = true
@@ -107,6 +114,29 @@ func writersOf(files map[string]record.Entry, changes []record.Change) map[strin
 		}
 	}
 	return writers
+}
+
+// findRenewals returns the runs that have given a file with a certificate its present content.
+func findRenewals(
+	ctx context.Context, p engine.Probe, files map[string]record.Entry, changes []record.Change,
+) (map[string]bool, error) {
+	writers := writersOf(files, slices.DeleteFunc(slices.Clone(changes), func(c record.Change) bool {
+		return haveSameContent(c.Old, c.New)
+	}))
+	runOf := map[string]string{} // by the path of an old version
+	for _, c := range changes {
+		if writers[c.Run()] && c.Old.Kind == record.File && haveSameContent(files[pathOf(c)], c.New) {
+			runOf[c.Copy()] = c.Run()
+		}
+	}
+	copies, err := record.ReadFiles(ctx, p, slices.Sorted(maps.Keys(runOf)))
+	renewals := map[string]bool{}
+	for name, old := range copies {
+		if bytes.Contains(old.Data, []byte("BEGIN CERTIFICATE")) || bytes.Contains(old.Data, []byte("client-certificate")) {
+			renewals[runOf[name]] = true
+		}
+	}
+	return renewals, err
 }
 
 func haveSameContent(a, b record.Entry) bool { return a.Kind == b.Kind && a.Content == b.Content }

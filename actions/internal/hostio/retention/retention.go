@@ -2,6 +2,7 @@
 //
 // They go when they are too old, or when there are too many newer ones. But a count never removes what a rollback of
 // the host's present files needs, and only 'certbook prune' removes what may be the only copy of somebody else's work.
+// The files of the last renewal only go by the age that 'certbook prune' or another renewal allows.
 package retention
 
 import (
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/credentials"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/record"
 	"certbook/engine"
 )
@@ -58,12 +60,16 @@ func Find(ctx context.Context, p engine.Probe, req Request) (old Old, err error)
 		return old, err
 	}
 	old.Foreign = map[string][]string{}
+	mayRemoveRenewal := req.Run == "" || inrun.HasAction(p, "renew-certs")
 	for _, run := range runs {
 		name := path.Base(run.dir)
 		if req.Parent == engine.ReplacedDir {
 			old.Foreign[run.dir] = needs.foreign[name]
 		}
 		isNeeded := needs.runs[name] && !req.IsTooOld(run.age)
+		if needs.renewals[name] {
+			isNeeded = !mayRemoveRenewal || !req.IsTooOld(run.age)
+		}
 		isLeftToPrune := len(old.Foreign[run.dir]) > 0 && req.Run != ""
 		if !isNeeded && !isLeftToPrune {
 			old.Dirs = append(old.Dirs, run.surplusDirs()...)

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Prints the inode and the relative path of the files in a directory that some arguments of find select, one on a line.
+# Prints the device, the inode, the mode, the owner, the size, the modification time and the relative path of the files
+# in a directory that some arguments of find select, one on a line.
 #
 #	left-out.sh DIRECTORY ARGUMENT-OF-FIND...
 #
@@ -7,4 +8,5 @@
 # begins with the files that are nearest to the directory.
 cd -- "$1" 2>/dev/null || exit 0
 shift
-find . -type f \( "$@" \) ! -path '*[[:cntrl:]]*' -printf '%d %i %P\n' 2>/dev/null | sort -n | sed -n '1,10000s/^[0-9]* //p'
+find . \( -type f -o -type l \) \( "$@" \) ! -path '*[[:cntrl:]]*' -printf '%d %D %i %m %U:%G %s %T@ %P\n' 2>/dev/null |
+	sort -n | sed -n '1,10000s/^[0-9]* //p'

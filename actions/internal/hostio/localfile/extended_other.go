@@ -1,0 +1,9 @@
+//go:build !linux
+
+package localfile
+
+import "os"
+
+func readExtended(string) (map[string][]byte, error) { return nil, nil }
+
+func writeExtended(*os.File, map[string][]byte) error { return nil }

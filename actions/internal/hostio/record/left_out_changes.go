@@ -1,0 +1,113 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"path"
+	"slices"
+
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// A watch also notes what a command does to the files that the backup leaves out, so that a rollback can name them.
+
+// leftOutFile is like watchedFile, but stays after the command. It only has the files that the command has changed.
+const leftOutFile = ".certbook-left-out"
+
+// noteLeftOut stores the old states of the files that a backup leaves out, if the command has changed them.
+func (w *watch) noteLeftOut(ctx context.Context, g *guard) error {
+	if g.backup == nil {
+		return nil
+	}
+	b := g.backup
+	now, err := b.readLeftOut(ctx, w.host)
+	if err != nil {
+		return err
+	}
+	changed := maps.Clone(b.Unsaved)
+	maps.DeleteFunc(changed, func(name string, old Entry) bool { return now[name].Entry == old })
+	for name := range now {
+		if isNew := b.Unsaved[name].Kind == Absent; isNew && b.isNamed(name) && w.guardOf(name) == nil {
+			changed[name] = Entry{}
+		}
+	}
+	if len(changed) == 0 {
+		return nil
+	}
+	note, err := json.Marshal(Backup{Root: b.root, LeaveOut: b.LeaveOut, Command: w.command, Unsaved: changed})
+	if err != nil {
+		return err
+	}
+	return appendTo(ctx, w.host, g.dir+byCommand+w.id, leftOutFile, string(note)+"\n"+Change{Name: "/"}.lines())
+}
+
+// Unrestorable returns a finding for each command after which files that the backup leaves out are still not as they
+// were. steps is a pattern for the directories of steps.
+func Unrestorable(ctx context.Context, p engine.Probe, steps string) (findings []engine.Finding, _ error) {
+	ended, killed := path.Join(steps+byCommand+"*", leftOutFile), path.Join(steps+watching+"*", watchedFile)
+	notes, err := readBackups(ctx, p, ended, killed)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(notes, func(a, b Backup) int { return cmp.Compare(a.order, b.order) })
+	earlier := map[string]Entry{} // Only the state before the first command counts.
+	for _, note := range notes {
+		for name := range earlier {
+			delete(note.Unsaved, name)
+		}
+		maps.Copy(earlier, note.Unsaved)
+		names, err := note.changedUnsaved(ctx, p)
+		if err != nil {
+			return nil, err
+		}
+		if len(names) > 0 {
+			findings = append(findings, engine.Finding{
+				What: display.Message("these files have changed since step %s began, and the rollback cannot restore them, "+
+					"because the backup leaves them out: %s", note.Command, Names(names)),
+				Cure: display.Message("put them back as they were, from a backup of your own if necessary"),
+			})
+		}
+	}
+	return findings, nil
+}
+
+// changedUnsaved describes the files that differ from Unsaved. It skips logs and files in use, which change anyway.
+func (b Backup) changedUnsaved(ctx context.Context, p engine.Probe) (names []string, _ error) {
+	if len(b.Unsaved) == 0 {
+		return nil, nil
+	}
+	now, err := (&watchedBackup{Backup: b, root: b.Root}).readLeftOut(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	var changed []Found
+	for name, old := range b.Unsaved {
+		if file := now[name]; file.Entry != old && !IsLog(name) {
+			file.Path = name
+			changed = append(changed, file)
+		}
+	}
+	uses, err := InUse(ctx, p, changed)
+	for _, file := range changed {
+		if uses[file.Path] == 0 {
+			names = append(names, withDifference(file, b.Unsaved[file.Path]))
+		}
+	}
+	return names, err
+}
+
+// withDifference returns the path of a file, with what the user needs to know of its old state.
+func withDifference(file Found, old Entry) string {
+	switch {
+	case old.Kind == Absent:
+		return display.Message("%s (it did not exist)", file.Path)
+	case file.Kind == Absent:
+		return display.Message("%s (it is gone)", file.Path)
+	case file.Mode != old.Mode, file.Owner != old.Owner:
+		return display.Message("%s (it had the mode %s and the owner %s)", file.Path, old.Mode, old.Owner)
+	}
+	return file.Path
+}
