@@ -240,13 +240,12 @@ func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []record.Hist
 			saved = append(saved, f.Source)
 		}
 	}
-	hasAlteredCopy := len(problems) > 0
+	hasAlteredCopy, later := len(problems) > 0, ""
 	if len(changed) > 0 {
-		problem, err := a.changedSince(ctx, p, changed)
-		if err != nil {
+		if later, err = a.laterWriter(ctx, p, changed); err != nil {
 			return err
 		}
-		problems = append(problems, problem)
+		problems = append(problems, a.changedSince(changed, later))
 	}
 	if !a.Force && len(saved) > 0 {
 		expired, err := replaced.Expired(ctx, p, saved, restored, now)
@@ -264,16 +263,15 @@ func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []record.Hist
 	if hasAlteredCopy { // Force does not restore that.
 		return err
 	}
+	if later != "" { // The message says which run to roll back first.
+		return &engine.ObsoleteError{What: err.Error()}
+	}
 	withForce := advice.Advice{Text: display.Message("to restore the old files all the same"), Set: "force=true"}
 	return refusal.Final(err, withForce)
 }
 
-// changedSince says that files were changed since the run, and by which other run.
-func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []record.History) (string, error) {
-	what := files[0].Name + " was"
-	if len(files) > 1 {
-		what = display.Count(len(files), "file") + " were"
-	}
+// laterWriter returns the other run that has changed some files since, or "".
+func (a *UndoRun) laterWriter(ctx context.Context, p engine.Probe, files []record.History) (string, error) {
 	var present []replaced.File
 	for _, f := range files {
 		file := replaced.File{Path: f.Name}
@@ -283,14 +281,27 @@ func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []reco
 		present = append(present, file)
 	}
 	later, err := replaced.LastWriter(ctx, p, present)
-	if err != nil || later == "" || slices.Contains(a.runs(), later) {
-		return what + " changed since the run" + such(files) + display.Message("; use --force to restore the old version anyway, and to keep a copy of the present one"), err
+	if slices.Contains(a.runs(), later) {
+		return "", err
 	}
-	if a.hasLog != nil && !a.hasLog(later) {
+	return later, err
+}
+
+// changedSince says that files were changed since the run, and by which later run, unless that is "".
+func (a *UndoRun) changedSince(files []record.History, later string) string {
+	what := files[0].Name + " was"
+	if len(files) > 1 {
+		what = display.Count(len(files), "file") + " were"
+	}
+	switch {
+	case later == "":
+		return what + " changed since the run" + such(files) +
+			display.Message("; use --force to restore the old version anyway, and to keep a copy of the present one")
+	case a.hasLog != nil && !a.hasLog(later):
 		return display.Message("%s changed by a later run, %s, whose log is not in this run directory; "+
-			"roll that one back first, on the machine and with the --run-dir with which it was started; or use --force", what, later), nil
+			"roll that one back first, on the machine and with the --run-dir with which it was started; or use --force", what, later)
 	}
-	return display.Message("%s changed by a later run, %s; undo that one first: 'certbook rollback %[2]s'; or use --force", what, later), nil
+	return display.Message("%s changed by a later run, %s; undo that one first: 'certbook rollback %[2]s'; or use --force", what, later)
 }
 
 // such names the files if there are several.

@@ -59,6 +59,22 @@ func TestRollbacks(t *testing.T) {
 	}
 }
 
+// TestRareSeeds has situations that fewer than one seed in fifty draws.
+func TestRareSeeds(t *testing.T) {
+	certbook := built(t)
+	for name, seed := range map[string]int{
+		"a file is written by two names, and one of them changes": 123,
+		"a killed command renames a key that is left out":         184,
+		"a killed command removes somebody's new file":            191,
+		"somebody edits a written file before a killed command":   208,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			newDrawnScene(t, certbook, seed).play()
+		})
+	}
+}
+
 // TestASecondRollbackRestartsTheService has a first rollback that must leave the service's file, because it is open.
 func TestASecondRollbackRestartsTheService(t *testing.T) {
 	const file = site + "/conf.d/open.cfg"

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -24,11 +25,12 @@ var badDays = flag.Int("bad-days", 7, "how many seeds TestBadDays tries; -first 
 // TestBadDays lets a task fail on one of two clusters that share a controller. doc.go has its two rules.
 func TestBadDays(t *testing.T) {
 	for seed := int(*firstSeed); seed < int(*firstSeed)+*badDays; seed++ {
-		t.Run(strconv.Itoa(seed), func(t *testing.T) {
+		name := slices.Sorted(maps.Keys(tasks))[seed%len(tasks)]
+		t.Run(name+"/"+strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			random, home := rand.New(rand.NewPCG(uint64(seed), 1)), t.TempDir()
 			site, other := newSite(t, home), newSite(t, home)
-			begin, isDone := tasks[seed%len(tasks)](site)
+			begin, isDone := tasks[name](site)
 
 			removeCause := site.addCause(random)
 			failed := site.change(begin)
@@ -60,20 +62,20 @@ const leaf = "pki/front-proxy-client.crt"
 // files whether the task is done.
 type task func(*site) (command string, isDone func() bool)
 
-var tasks = []task{
-	func(s *site) (string, func() bool) { return s.due("certbook run") },
-	func(s *site) (string, func() bool) { return s.due("certbook run --unattended") },
-	func(s *site) (string, func() bool) { return s.due("certbook repair") },
-	func(s *site) (string, func() bool) {
+var tasks = map[string]task{
+	"renewal": func(s *site) (string, func() bool) { return s.due("certbook run") },
+	"timer":   func(s *site) (string, func() bool) { return s.due("certbook run --unattended") },
+	"repair":  func(s *site) (string, func() bool) { return s.due("certbook repair") },
+	"forced": func(s *site) (string, func() bool) {
 		return "certbook run --set force=true --set 'names=[front-proxy-client]'" + s.flags, s.willDiffer(leaf)
 	},
-	func(s *site) (string, func() bool) { return rotation + s.flags, s.willDiffer(rotatedCA) },
-	func(s *site) (string, func() bool) {
+	"rotation": func(s *site) (string, func() bool) { return rotation + s.flags, s.willDiffer(rotatedCA) },
+	"rollback": func(s *site) (string, func() bool) {
 		renewal, _ := s.due("certbook run")
 		rollback, isDone := s.undoing(renewal, leaf)
 		return rollback + " -f " + s.writeOverlay("rollback", hookOfRollback), isDone
 	},
-	func(s *site) (string, func() bool) {
+	"back-out": func(s *site) (string, func() bool) {
 		s.toleratesHooks = true
 		return s.undoing(rotation+s.flags, rotatedCA)
 	},

@@ -30,7 +30,11 @@ func Unwatched(
 ) (findings []engine.Finding, err error) {
 	backups, err := readBackups(ctx, p, path.Join(steps+watching+"*", watchedFile))
 	for _, backup := range backups {
-		names, err := backup.differences(ctx, p)
+		recorded, err := OfRuns(ctx, p, []string{Change{Dir: backup.dir}.Run()})
+		if err != nil {
+			return nil, err
+		}
+		names, err := backup.differences(ctx, p, recorded)
 		if err != nil {
 			return nil, err
 		}
@@ -48,13 +52,23 @@ func Unwatched(
 	return findings, err
 }
 
-// differences returns the paths in the source that are not as in the copy.
-func (b Backup) differences(ctx context.Context, p engine.Probe) (names []string, err error) {
+// differences returns the paths in the source that are not as in the copy, and those that somebody else had added
+// before the command, and that are gone. recorded has the changes of the run.
+func (b Backup) differences(ctx context.Context, p engine.Probe, recorded []Change) (names []string, err error) {
 	live, err := Tree(ctx, p, b.Source, b.LeaveOut)
 	if err != nil {
 		return nil, err
 	}
 	saved, err := Tree(ctx, p, b.Copy, nil)
+	if err != nil {
+		return nil, err
+	}
+	for name, entry := range b.Newer {
+		isOfRun := func(c Change) bool { return c.Path == path.Join(live["."].Path, name) }
+		if saved[name].Kind == Absent && !slices.ContainsFunc(recorded, isOfRun) {
+			saved[name] = Found{Entry: entry}
+		}
+	}
 	all := maps.Clone(live)
 	maps.Copy(all, saved)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -66,7 +80,7 @@ func (b Backup) differences(ctx context.Context, p engine.Probe) (names []string
 			names = append(names, path.Join(b.Source, name))
 		}
 	}
-	return names, err
+	return names, nil
 }
 
 // WithCutOff adds to the changes of some runs those that their killed commands may have made: all that has changed in a

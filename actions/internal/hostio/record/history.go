@@ -108,7 +108,10 @@ func (h *History) decide() {
 	changes := h.Changes[final:]
 	want, left := Undo(changes, h.Now.Entry)
 	isEditedBeforeCutOff := 0 < left && left < len(changes) && changes[left].isAssumed
-	if left == len(changes) || isEditedBeforeCutOff {
+	switch {
+	case isEditedBeforeCutOff && changes[0].beganWith(h.Now.Entry): // A forced rollback has already restored it.
+		want, left = h.Now.Entry, 0
+	case isEditedBeforeCutOff, left == len(changes):
 		h.Conflict = true
 		want, left = changes[0].Old, 0
 	}
@@ -138,7 +141,7 @@ func (h History) User() string { return h.Base.User }
 // Verify returns an error if the copy is not what the run has saved. logged has the hashes in its log, by path. The log
 // only has the hash from before the first write to a name.
 func (h History) Verify(logged map[string]string) error {
-	hash, isLogged := logged[h.Name]
+	hash, isLogged := logged[h.Base.Name]
 	isComparable := isLogged && hash != engine.Withheld && h.Base.IsFirstWrite
 	switch {
 	case isComparable && hash != h.Want.Word():
