@@ -328,3 +328,16 @@ type Cost struct {
 
 	Restores string // the service that is down until the change is made
 }
+
+// pruner is an action that removes old versions of files on the controller, which the engine cannot reach.
+type pruner interface {
+	// Pruned names what Apply has removed. Before Apply, it names what that would remove.
+	Pruned() []string
+}
+
+// useVerifier is an action that fails while a process uses an old file.
+type useVerifier interface {
+	// WithoutRestarts returns nil if the step cannot fail. Otherwise the function that it returns tells whether the
+	// step will fail once the pending files are written, if nothing is restarted.
+	WithoutRestarts() func(context.Context, Probe) error
+}

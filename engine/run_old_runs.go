@@ -12,12 +12,6 @@ import (
 // This file is the only place where a run removes what earlier runs have left on a host, unless a step is there for
 // that purpose. So plans and summaries name every such removal.
 
-// pruner is an action that removes old versions of files on the controller, which the engine cannot reach.
-type pruner interface {
-	// Pruned names what Apply has removed. Before Apply, it names what that would remove.
-	Pruned() []string
-}
-
 func (s *stepRun) prunedByAction() []string {
 	if action, ok := s.action.(pruner); ok {
 		return action.Pruned()

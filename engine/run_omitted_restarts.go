@@ -8,13 +8,6 @@ import (
 // A run whose restarts are switched off may replace a file, fail to verify that it is in use, and roll back. This file
 // refuses such a run, and its plan, before the first change.
 
-// useVerifier is an action that fails while a process uses an old file.
-type useVerifier interface {
-	// WithoutRestarts returns nil if the step cannot fail. Otherwise the function that it returns tells whether the
-	// step will fail once the pending files are written, if nothing is restarted.
-	WithoutRestarts() func(context.Context, Probe) error
-}
-
 // checkOmittedRestarts fails a host if a verification in the remaining plays needs a restart that no step can make.
 // In doubt, the run goes on.
 func (x *execution) checkOmittedRestarts(ctx context.Context, plays []PlannedPlay, h *hostState) {

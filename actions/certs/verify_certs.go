@@ -90,8 +90,9 @@ after a client certificate was replaced. Later it only reads those that had one.
 }
 
 var (
-	_ engine.Action      = (*VerifyCerts)(nil)
-	_ optional.NoteTaker = (*VerifyCerts)(nil)
+	_ engine.Action        = (*VerifyCerts)(nil)
+	_ optional.NoteTaker   = (*VerifyCerts)(nil)
+	_ optional.UseVerifier = (*VerifyCerts)(nil)
 )
 
 // Check implements engine.Action.

@@ -113,6 +113,7 @@ var (
 	_ engine.Validator        = (*CopyFile)(nil)
 	_ optional.EarlyRefuser   = (*CopyFile)(nil)
 	_ optional.OptionalWriter = (*CopyFile)(nil)
+	_ optional.Pruner         = (*CopyFile)(nil)
 	_ optional.Rehearser      = (*CopyFile)(nil)
 )
 

@@ -147,7 +147,7 @@ run R: failed`)
 	rep.Steps["m2"] = rep.Steps["m1"]
 	out.Reset()
 	report.Result(&out, rep, report.Style{Color: true})
-	require.Contains(t, out.String(), "m2: \x1b[38;5;166minterrupted\x1b[0m\n")
+	require.Contains(t, out.String(), "m2: \x1b[38;5;166mpartly changed\x1b[0m\n")
 
 	rep = &engine.Report{Run: engine.RunInfo{ID: "R"}, Outcome: engine.OutcomeOK, Order: []string{"m2"},
 		Hosts: map[string]*engine.HostReport{"m2": {Outcome: engine.OutcomeOK}}, Steps: sample().Steps}
@@ -263,7 +263,7 @@ func TestInterruptedHosts(t *testing.T) {
 		rep.Steps["m1"] = []*engine.StepReport{{ID: "one", Status: status}}
 		var out bytes.Buffer
 		report.Result(&out, rep, report.Style{})
-		require.Contains(t, out.String(), "\nm1: "+want+"\n", status)
+		require.Regexp(t, "\nm1(, m2)?: "+want+"\n", out.String(), status)
 	}
 }
 

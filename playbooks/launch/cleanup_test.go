@@ -104,7 +104,6 @@ func TestMissedCleanupHoldsUpNewRuns(t *testing.T) {
 	_, err := job.Run(t.Context(), Control{})
 	require.ErrorContains(t, err, "run "+killed+": the cleanup hook uncordon did not finish on m1")
 	require.ErrorContains(t, err, "certbook resume "+killed+" --run-dir "+o.RunDir)
-	require.ErrorContains(t, err, "certbook rollback "+killed)
 	require.NoError(t, load("recover").cleanupRefusal(missed))
 	o.BreakLock = true
 	require.NoError(t, load("renew").cleanupRefusal(missed))

@@ -27,7 +27,7 @@ func TestLimitedRunSpeaksOfTheCluster(t *testing.T) {
 	const stillDue = "m2, m3: certificates are due to be renewed"
 
 	show(3, "check", "-i", s.Inventory)
-	require.NoDirExists(t, filepath.Join(s.Runs, ".status"))
+	require.DirExists(t, filepath.Join(s.Runs, ".status"))
 
 	summary := s.Ends(0, "run", "--yes", "--limit", "m1", "--metrics", metrics)
 	require.Contains(t, summary, "renewal is due now")

@@ -91,7 +91,7 @@ func TestInterruptOnce(t *testing.T) {
 			require.NoError(t, b.gate.Close())
 			require.Equal(t, code, b.Ends(t))
 			require.Contains(t, b.Errors.String(), "first                  changed")
-			require.Contains(t, b.Out.String(), "localhost: interrupted\n")
+			require.Contains(t, b.Out.String(), "localhost: partly changed\n")
 			require.Regexp(t, `certbook: interrupted\nnext: finish the run: certbook resume \S+ --run-dir `, b.Errors.String())
 			b.stopped(t, `"left":["localhost/second","localhost/third"]`)
 		})

@@ -27,7 +27,7 @@ func TestRepairOfMovedCAs(t *testing.T) {
 	code, output := e.certbook("repair", "--yes")
 	require.Equal(t, 4, code, output)
 	require.Regexp(t, `master:\s+/etc/kubernetes/pki/sa.key\n`, output)
-	require.NoDirExists(t, filepath.Join(e.dir, "runs"), "no run has begun")
+	e.requireNoRun()
 
 	require.NoError(t, os.Rename(filepath.Join(elsewhere, "sa.key"), pki("m3")+"/sa.key"))
 	code, output = e.certbook("repair", "--yes")

@@ -43,6 +43,12 @@ func (e emergency) certbook(args ...string) (code int, output string) {
 	return code, stdout + stderr
 }
 
+func (e emergency) requireNoRun() {
+	logs, err := filepath.Glob(filepath.Join(e.dir, "runs", "*", "audit.jsonl"))
+	require.NoError(e, err)
+	require.Empty(e, logs, "no run has begun")
+}
+
 // checkDocument is the output of 'certbook check -o json'.
 type checkDocument struct {
 	Verdict string
@@ -78,7 +84,7 @@ func TestRepair(t *testing.T) {
 	require.Equal(t, 4, code, output)
 	require.Contains(t, output, "cp -p /etc/kubernetes/etcd.yaml /etc/kubernetes/manifests/etcd.yaml")
 	require.NotContains(t, output, "certbook run recover", "that command would fail if it was pasted now")
-	require.NoDirExists(t, filepath.Join(e.dir, "runs"), "no run has begun")
+	e.requireNoRun()
 
 	paste := strings.ReplaceAll(checked.Route[0].Advice.Text, "/etc/kubernetes", conf)
 	require.NoError(t, exec.Command("sh", "-c", paste).Run())

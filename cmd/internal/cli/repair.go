@@ -23,9 +23,9 @@ func repairCommand(std streams) *cobra.Command {
 		Short:      "Diagnose and repair certificate problems",
 		Long: `Reports what is wrong, shows the steps that lead to a healthy cluster with what
 each of them changes and restarts, and asks for confirmation. Then it runs the
-built-in playbooks that are needed, with backups and audit logs, and checks again
-after each. At the end it updates your own kubeconfig; under sudo, that is the
-invoking user's, not root's. On a healthy cluster it changes nothing.
+built-in playbooks that are needed, with backups and audit logs, and checks
+again after each. At the end it updates your own kubeconfig; under sudo, that is
+the invoking user's, not root's. On a healthy cluster it changes nothing.
 
 If a later check calls for more, it shows that and asks again. With --yes it
 continues, but stops before a change of a CA or of sa.key that it did not show

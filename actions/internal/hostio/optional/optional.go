@@ -61,3 +61,13 @@ type StateKeeper interface {
 type UndoDescriber interface {
 	UndoLine() string
 }
+
+// Pruner is an action that removes old versions of files on the controller, which the engine cannot reach.
+type Pruner interface {
+	Pruned() []string
+}
+
+// UseVerifier is an action that fails while a process uses an old file.
+type UseVerifier interface {
+	WithoutRestarts() func(context.Context, engine.Probe) error
+}
