@@ -13,6 +13,7 @@ import (
 	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/startinputs"
+	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -54,7 +55,7 @@ kubelet, which generates new ones, and waits until the kubelet is healthy and
 serves the new certificate. Pods are not restarted.
 
 If the kubelet does not generate a new pair, or does not start, the old one is
-restored; this is reported as a finding and does not fail the run. If the kubelet
+restored; this only fails the run if the kubelet then stays down. If the kubelet
 did not generate the certificate itself (tlsCertFile, serverTLSBootstrap, or a file
 that someone has replaced), nothing is changed.`,
 		Example: `- id: kubelet_server
@@ -233,8 +234,15 @@ func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 	}
 	// The kubelet must not stay without a certificate. It gets the old one back, and Check reports the failure.
 	a.failure = err
-	if err := a.Revert(ctx, h); err != nil && !errors.Is(err, replaced.ErrNotRestored) {
-		return errors.Join(a.failure, fmt.Errorf("with the old certificate: %w", err))
+	withOldPair := a.Revert(ctx, h)
+	if withOldPair != nil && !errors.Is(withOldPair, replaced.ErrNotRestored) {
+		if withOldPair.Error() == a.failure.Error() {
+			return a.failure
+		}
+		return errors.Join(a.failure, fmt.Errorf("with the old certificate: %w", withOldPair))
+	}
+	if kubelet, err := systemd.Show(ctx, h, "kubelet"); err != nil || !kubelet.IsRunning() {
+		return a.failure // The run must not go on to stop the next kubelet.
 	}
 	return nil
 }

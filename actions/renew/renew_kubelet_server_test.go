@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -141,6 +142,14 @@ func TestRenewKubeletServerWithoutNewPair(t *testing.T) {
 	require.NoFileExists(t, at("/down"))
 	require.NoError(t, a.Revert(t.Context(), h))
 	require.Equal(t, "restart\nrestart\n", nodetest.Text(t, at("/restarts")), "it serves its old one already")
+}
+
+func TestAKubeletThatStaysDownFailsTheStep(t *testing.T) {
+	h, at := ownKubelet(t, time.Now().AddDate(0, 0, -1), true) // The expired pair is not restored.
+	nodetest.Put(t, at("/usr/bin/systemctl"), strings.Replace(systemctlScript, "rm -f down", "touch down", 1), 0o755)
+	a := kubeletServer()
+	a.Wait = schema.Duration(time.Second)
+	require.ErrorContains(t, a.Apply(t.Context(), h), "kubelet is failed")
 }
 
 // TestRenewKubeletServerInterrupted resumes an interrupted run.

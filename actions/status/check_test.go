@@ -240,7 +240,7 @@ func TestKnownMasterThatWasNotReadIsNamed(t *testing.T) {
 	limited := leavingOut(nil)
 	limited.Hosts["m1"].Unchecked = []string{"m2"}
 	m.check(limited)
-	require.Contains(t, m.text(), "not checked   m2\n")
+	require.Contains(t, m.text(), "not checked   m2; ")
 	m.check(only("m2", found(true, 300)))
 	require.NotContains(t, m.text(), "not checked   m2")
 	require.Contains(t, m.text(), "not checked   m1; the data is from 27 Nov 2026, 11:00 UTC")

@@ -52,8 +52,9 @@ type Cluster struct {
 	flags  string        // that commands need to find its runs, such as " --run-dir runs"
 
 	// WithRuns sets these.
-	lastRenewal *Run   // It is nil if there was none, or if it is Run.
-	marker      string // This file drops the cluster from the status.
+	lastRenewal *Run     // It is nil if there was none, or if it is Run.
+	tolerated   []string // These steps have failed in Run, without stopping it.
+	marker      string   // This file drops the cluster from the status.
 }
 
 // Run is a run that has ended.

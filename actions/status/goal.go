@@ -28,7 +28,8 @@ type goal struct {
 // goalOf returns the goal of a run or a plan that has just ended without success. Its error may know more than its log.
 func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope advice.Scope) goal {
 	run := &history.Run{ID: rep.Run.ID, Origin: origin, Outcome: rep.Outcome, Finished: rep.Run.Started}
-	if i := slices.IndexFunc(runs, func(r *history.Run) bool { return r.ID == run.ID }); i >= 0 {
+	isLogged := func(r *history.Run) bool { return r.ID == run.ID && r.Origin.Invocation != nil } // The disk may be full.
+	if i := slices.IndexFunc(runs, isLogged); i >= 0 {
 		run = runs[i]
 	}
 	operation := runs.Operation(run)
@@ -74,14 +75,14 @@ func (s Stopped) goal(scope advice.Scope) goal {
 	last := s.Last()
 	in := last.Origin.Invocation
 	g := goal{operation: s.Operation, finish: s.Finish(scope), needsFix: s.hasFailed()}
-	g.goesBack = g.finish.Verb == advice.VerbRollback || slices.Contains(in.Set, "stage=back")
+	g.goesBack = g.finish.Verb == advice.VerbRollback || backsOut(in)
 	leavesNothing := !s.Halfway && (last.Outcome == engine.OutcomeUnchanged || last.Outcome == engine.OutcomeReverted)
 	switch {
 	case g.finish.Verb == advice.VerbRepair:
 		g.finish.Text = display.Message("finish the repair")
 	case g.finish.Verb == advice.VerbRollback:
 		g.finish.Text = display.Message("finish the rollback")
-		if last.Resumable() {
+		if last.Resumable() && s.editedDocument() == "" {
 			g.instead = scope.Complete(advice.Resume(last.ID)).After(display.Message("or go forward again"))
 		}
 	case leavesNothing:

@@ -35,6 +35,14 @@ func (c *Cluster) addRuns(runs history.Runs, last *history.Run) {
 		c.Run.Outcome = CutOff
 	}
 	c.Outcome = cmp.Or(c.Outcome, c.Run.Outcome)
+	rep := reportOf(last)
+	for _, host := range rep.Order {
+		for _, step := range rep.Steps[host] {
+			if step.Tolerated {
+				c.tolerated = union(c.tolerated, step.ID)
+			}
+		}
+	}
 	if c.Run.Renewed == 0 {
 		c.lastRenewal = c.findRenewal(runs)
 	}

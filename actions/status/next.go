@@ -40,7 +40,9 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	wasFineSince := c.ByCheck && c.Outcome == engine.OutcomeOK && c.hostsAreFine()
 	isOpen := hasStopped && (stopped.Halfway || !wasFineSince)
 	missesOperation := isOpen && !stored.IsForCluster && !stopped.Owns(stored.Run)
-	isOutdated := c.hasExpiredSinceCheck(now) || missesOperation || isOpen && stopped.editedDocument() != ""
+	resumes := slices.ContainsFunc(stored.Steps, func(a advice.Advice) bool { return a.Verb == advice.VerbResume })
+	cannotResume := isOpen && resumes && stopped.editedDocument() != ""
+	isOutdated := c.hasExpiredSinceCheck(now) || missesOperation || cannotResume
 	switch {
 	case last != nil && last.Running:
 		c.Next = nil

@@ -156,8 +156,7 @@ func (c Cluster) reachHosts(g goal, command advice.Advice) string {
 		return ""
 	}
 	start := display.Message("start %s, which cannot be reached", display.Names(names, most))
-	isRotation := slices.Contains([]string{advice.RotateCA, advice.RotateSAKey}, g.operation.Last().Origin.Playbook)
-	if command.Verb == advice.VerbResume || isRotation { // These cannot leave out a host.
+	if command.Verb == advice.VerbResume || isRotation(g.operation.Last().Origin.Playbook) { // These cannot leave out a host.
 		return start
 	}
 	text, quorum := advice.Reach(names...).String(), masters/2+1

@@ -69,5 +69,8 @@ func (c *Cluster) Diagnose(circumstances diagnosis.Circumstances) {
 		renewal := advice.Run(advice.Renew)
 		c.memory.NameFromFlag = scope.Cluster != ""
 		c.memory.Access, c.memory.Settings = scope.Access, threshold.Without(renewal.WithSettings(scope.SettingsFor(renewal))).Flags
+		if c.Run != nil && c.Run.Playbook == rollbackPlaybook { // Its variables were meant for that rollback alone.
+			c.memory.Settings = ""
+		}
 	}
 }

@@ -60,6 +60,8 @@ func (s Stopped) Finish(scope advice.Scope) advice.Advice {
 		return r.Origin.Repair
 	case r.Origin.Undoes != "":
 		return rollbackAgain(r, scope)
+	case s.isBackedOutSince():
+		return scope.Complete(advice.Rollback(r.ID))
 	case r.Resumable() && s.editedDocument() == "":
 		return scope.Complete(advice.Resume(r.ID))
 	}
@@ -72,11 +74,19 @@ func rollbackAgain(r *history.Run, scope advice.Scope) advice.Advice {
 	if in == nil || in.Playbook != rollbackPlaybook { // The rollback of a rotation finds its flags itself.
 		return command
 	}
-	whole, err := history.DirOf(r.Log).Rollback(r.Origin.Undoes)
-	if err == nil && r.Outcome != engine.OutcomeOK && len(strings.Split(in.Limit, ",")) < len(whole.Hosts) {
+	if r.Outcome != engine.OutcomeOK && isLimited(r) {
 		command.Limit = in.Limit
 	}
 	return command.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set})
+}
+
+// isLimited reports whether a rollback was only meant for some of the hosts that its run has changed.
+func isLimited(rollback *history.Run) bool {
+	if rollback.Log == "" { // A plan has no log that could tell.
+		return true
+	}
+	whole, err := history.DirOf(rollback.Log).Rollback(rollback.Origin.Undoes)
+	return err == nil && len(strings.Split(rollback.Origin.Invocation.Limit, ",")) < len(whole.Hosts)
 }
 
 // Undo returns the command that undoes the operation, or the zero value if that would be refused.
@@ -89,6 +99,9 @@ func (s Stopped) Undo(scope advice.Scope) advice.Advice {
 
 // Ways returns a sentence for the command that finishes the operation, and one for the alternative, if there is any.
 func (s Stopped) Ways(scope advice.Scope) (lines []string) {
+	if s.Last().Origin.Invocation == nil { // Such a run can be neither resumed nor undone.
+		return nil
+	}
 	s.Halfway = true
 	return sentences(Cluster{}.choose(s.loggedGoal(scope), nil, scope))
 }
@@ -258,12 +271,35 @@ func (s Stopped) failedAgain(scope advice.Scope) advice.Advice {
 
 // wasRepairedSince reports whether a run has replaced files on the cluster, and has succeeded, after the last attempt.
 func (s Stopped) wasRepairedSince() bool {
+	return s.isFollowedBy(func(r *history.Run) bool { return r.Outcome == engine.OutcomeOK && r.HasReplaced() })
+}
+
+// isBackedOutSince reports whether the operation has advanced a rotation, and a later run was meant to back out of it.
+func (s Stopped) isBackedOutSince() bool {
+	in := s.Last().Origin.Invocation
+	if in == nil || !isRotation(in.Playbook) || backsOut(in) {
+		return false
+	}
+	goesBack := func(r *history.Run) bool { return r.Origin.Playbook == in.Playbook && backsOut(r.Origin.Invocation) }
+	return s.isFollowedBy(goesBack) && CanBeUndone(s.Last())
+}
+
+func isRotation(playbook string) bool {
+	return playbook == advice.RotateCA || playbook == advice.RotateSAKey
+}
+
+func backsOut(in *engine.Invocation) bool { return slices.Contains(in.Set, "stage=back") }
+
+// isFollowedBy reports whether a certain run on the cluster has started after the last attempt.
+func (s Stopped) isFollowedBy(matches func(*history.Run) bool) bool {
 	last := s.Last()
+	if last.Log == "" { // It is a plan, or its log could not be written.
+		return false
+	}
 	runs, _ := history.DirOf(last.Log).Runs() // 'certbook status' names logs that cannot be read.
 	return slices.ContainsFunc(runs, func(r *history.Run) bool {
 		isOfCluster := r.Origin.Invocation != nil && sourceOf(r.Origin.Invocation) == sourceOf(last.Origin.Invocation)
-		hasRepaired := r.Outcome == engine.OutcomeOK && r.HasReplaced()
-		return isOfCluster && hasRepaired && r.Started.After(last.Started)
+		return isOfCluster && r.Started.After(last.Started) && matches(r)
 	})
 }
 

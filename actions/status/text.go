@@ -176,7 +176,8 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	if names := c.hostNames(); names != "" && names != c.Name() {
 		line(l.Say("hosts"), names)
 	}
-	if others := c.overview().Unchecked(); len(others) > 0 {
+	hasOldData := func(host string) bool { return c.host(host).Expiry != nil && !c.wasJustRead(c.host(host)) }
+	if others := slices.DeleteFunc(c.overview().Unchecked(), hasOldData); len(others) > 0 {
 		line(l.Say("not checked"), l.Names(others, most))
 	}
 	if names := c.filesOnly(); len(names) > 0 {
@@ -219,13 +220,6 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	for _, copies := range report.Copies(c.replacedAt(now), now, l) {
 		line(copies.Label, copies.Text)
 	}
-	for problem := range c.errors() {
-		label := l.Say("error")
-		if c.onlyWaits() {
-			label = l.Say("waiting")
-		}
-		line(label, l.Text(strings.TrimSpace(problem)))
-	}
 	finding := func(label string, p problem) {
 		line(label, l.Names(p.hosts, most)+": "+l.Text(p.What))
 		if fix := c.fixOf(p.Finding); fix != "" {
@@ -240,6 +234,13 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	}
 	for _, warning := range c.clusterWarnings() {
 		line(l.Text(display.Message("warning")), l.Text(warning))
+	}
+	for problem := range c.errors() {
+		label := l.Say("error")
+		if c.onlyWaits() {
+			label = l.Say("waiting")
+		}
+		line(label, l.Text(strings.TrimSpace(problem)))
 	}
 	for _, next := range c.Next {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Line(l.Text(next)))
@@ -263,6 +264,9 @@ func (c Cluster) describeRuns(l report.Style, now time.Time, line func(name, tex
 		}
 		if r.Renewed > 0 {
 			text = l.Say("%s, renewed %s", text, l.Count(r.Renewed, "certificate"))
+		}
+		if len(c.tolerated) > 0 {
+			text = l.Say("%s; failed: %s", text, l.Names(c.tolerated, most))
 		}
 		line(l.Say("last run"), text)
 	}

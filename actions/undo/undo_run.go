@@ -266,8 +266,29 @@ func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []record.Hist
 	if later != "" { // The message says which run to roll back first.
 		return &engine.ObsoleteError{What: err.Error()}
 	}
+	return a.withAdviceToForce(ctx, p, files, err)
+}
+
+// withAdviceToForce adds the way out to a refusal. After a killed command, force goes beyond the files of the run, and
+// may undo the work of others. It is not recommended then, and the refusal names those files.
+func (a *UndoRun) withAdviceToForce(ctx context.Context, p engine.Probe, files []record.History, refused error) error {
+	assumed, err := record.WithCutOff(ctx, p, a.runs(), nil)
+	if err != nil {
+		return errors.Join(refused, err)
+	}
+	var others []string
+	for _, change := range assumed {
+		isOfRun := slices.ContainsFunc(files, func(f record.History) bool { return f.Now.Path == change.Path })
+		if !isOfRun && !slices.Contains(others, change.Name) {
+			others = append(others, change.Name)
+		}
+	}
+	if len(others) > 0 {
+		return &engine.ObsoleteError{What: refused.Error() + "; " + display.Message(
+			"a command of the run was killed, so --force would also undo all later changes to %s", record.Names(others))}
+	}
 	withForce := advice.Advice{Text: display.Message("to restore the old files all the same"), Set: "force=true"}
-	return refusal.Final(err, withForce)
+	return refusal.Final(refused, withForce)
 }
 
 // laterWriter returns the other run that has changed some files since, or "".

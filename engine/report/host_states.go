@@ -13,7 +13,7 @@ func writeHostStates(w io.Writer, rep *engine.Report, s Style) {
 	hosts := map[string][]string{}
 	var order []string
 	for _, host := range rep.Order {
-		text := hostState(rep.Hosts[host], rep.Steps[host], s)
+		text := hostState(rep, host, s)
 		if hosts[text] == nil {
 			order = append(order, text)
 		}
@@ -24,7 +24,8 @@ func writeHostStates(w io.Writer, rep *engine.Report, s Style) {
 	}
 }
 
-func hostState(h *engine.HostReport, steps []*engine.StepReport, s Style) string {
+func hostState(rep *engine.Report, host string, s Style) string {
+	h, steps := rep.Hosts[host], rep.Steps[host]
 	isCutShort := h.Outcome == engine.OutcomeInterrupted || h.Outcome == engine.OutcomeStopped
 	switch {
 	case h.Unreachable && h.Outcome == engine.OutcomeUnchanged:
@@ -66,5 +67,5 @@ func hasRenewed(step *engine.StepReport) bool {
 // mayHaveChangedHost reports whether a step may have changed the host, even if that has failed or was undone.
 func mayHaveChangedHost(step *engine.StepReport) bool {
 	wasApplied := slices.Contains([]engine.Status{engine.StatusChanged, engine.StatusFailed, engine.StatusReverted}, step.Status)
-	return changesHost(step) && wasApplied
+	return step.Effect == engine.Changes && wasApplied
 }

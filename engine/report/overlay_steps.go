@@ -23,8 +23,9 @@ func overlayLines(rep *engine.Report, s Style) (list []Line) {
 				continue
 			}
 			mayHaveChanged := step.Status == engine.StatusChanged || step.Status == engine.StatusFailed
+			hostHasFinished := rep.Hosts[host].Outcome == engine.OutcomeOK || hasFinishedPlay(rep, host, step.Play)
 			switch {
-			case isOpen && mayHaveChanged && !step.Finally && rep.Hosts[host].Outcome != engine.OutcomeOK:
+			case isOpen && mayHaveChanged && !step.Finally && !hostHasFinished:
 				left.add(step, host)
 			case step.Status == engine.StatusChanged:
 				done.add(step, host)
@@ -38,6 +39,19 @@ func overlayLines(rep *engine.Report, s Style) (list []Line) {
 		list = append(list, Line{s.Say("not undone"), left.text(s)})
 	}
 	return list
+}
+
+// hasFinishedPlay reports whether a later batch of a play has begun after that of a host, which has not failed.
+func hasFinishedPlay(rep *engine.Report, host, play string) bool {
+	i := slices.IndexFunc(rep.Plays, func(p engine.PlayReport) bool { return p.Name == play })
+	if i < 0 || rep.Hosts[host].Err != nil {
+		return false
+	}
+	batches := rep.Plays[i].Batches
+	own := slices.IndexFunc(batches, func(batch []string) bool { return slices.Contains(batch, host) })
+	return slices.ContainsFunc(slices.Concat(batches[own+1:]...), func(later string) bool {
+		return slices.ContainsFunc(rep.Steps[later], func(step *engine.StepReport) bool { return step.Play == play })
+	})
 }
 
 // mayHaveLeftChanges reports whether what overlays have done on a host may still be in place after a failure.

@@ -75,7 +75,9 @@ func lines(rep *engine.Report, list []*tally, most int, s Style) (all []Line) {
 		all = append(all, t.lines(len(rep.Order), most, s)...)
 	}
 	all = append(all, overlayLines(rep, s)...)
-	all = append(all, Copies(ReplacedIn(rep), rep.Ended, s)...)
+	if isBrief := rep.Err != nil && most > 0; !isBrief { // After a failure, the status has this line.
+		all = append(all, Copies(ReplacedIn(rep), rep.Ended, s)...)
+	}
 	var unchecked []string
 	for _, h := range rep.Hosts {
 		unchecked = append(unchecked, h.Unchecked...)

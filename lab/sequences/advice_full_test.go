@@ -45,9 +45,9 @@ func TestCopiedCertificatesAreRepairedFirst(t *testing.T) {
 
 	c.do("run renew force=true")
 	require.Equal(t, 1, c.last().exit, "the cluster cannot spare m1")
-	limit := regexp.MustCompile(`^run .*--limit m2`)
-	require.Regexp(t, limit, firstAdvice(c.last().errors))
-	require.Regexp(t, limit, firstAdvice(c.ask("status").output))
+	const repairThenRetry = `first, repair the cluster: certbook repair .*\n.*then try again: certbook run renew --set force=true`
+	require.Regexp(t, repairThenRetry, c.last().errors)
+	require.Regexp(t, repairThenRetry, c.ask("status").output)
 
 	require.Equal(t, ending{pastes: 2}, c.followAdvice(), "the second restarts m3, whose certificate in memory is due")
 	require.Zero(t, c.ask("check", "-i", c.box.Inventory()).exit)

@@ -236,3 +236,18 @@ func (s *site) status() clusterStatus {
 	require.Len(s, status.Clusters, 2)
 	return status.Clusters[slices.IndexFunc(status.Clusters, func(c clusterStatus) bool { return c.Inventory == s.box.Inventory() })]
 }
+
+func TestBackingOutIsNeverTurnedForward(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, t.TempDir())
+	before := s.contents(rotatedCA)
+	s.shell(s.box.Dir, "touch m2/etc/before_host")
+	require.Equal(t, 5, s.paste(rotation+s.flags+" --yes").exit)
+	s.shell(s.box.Dir, "touch m1/etc/after_host")
+	require.Equal(t, 1, s.paste(strings.Replace(rotation, "trust", "back", 1)+s.flags+" --yes").exit)
+	s.shell(s.box.Dir, "rm m?/etc/*_host")
+
+	require.NotContains(t, s.paste("certbook check"+s.hosts).output, "certbook resume")
+	done := s.paste(firstCommand([]string{s.paste("certbook status").output}) + " --yes")
+	require.Equal(t, before, s.contents(rotatedCA), done.output)
+}

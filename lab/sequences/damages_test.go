@@ -158,8 +158,8 @@ insert:
 	require.NotZero(t, c.paste(advised).exit)
 
 	const byHand = "resuming has failed at step picky on m2: m2 is in use; fix that by hand, and only then try again with 'certbook resume "
-	for _, output := range []string{c.checkOutput(), c.ask("status").output} {
-		require.Contains(t, output, byHand)
-		require.NotContains(t, firstAdvice(output), "resume")
-	}
+	checked := c.checkOutput()
+	require.Contains(t, checked, byHand)
+	require.NotContains(t, firstAdvice(checked), "resume")
+	require.Regexp(t, `m2: picky: m2 is in use\n +next +fix the problem, then finish the run`, c.ask("status").output)
 }

@@ -65,7 +65,8 @@ func (j *Job) needsCheck(r *Result, m mode) bool {
 	}
 	isLastResult := !m.dryRun || m.unattended && r.Outcome != Due
 	writesMetrics := j.cluster.opt.Metrics != "" && isLastResult && !j.skipsStatus
-	return writesMetrics && j.lacksKnownMaster(r)
+	isRollback := r.Origin.Undoes != "" && !m.dryRun // It only reads the hosts that it restores.
+	return (writesMetrics || isRollback) && j.lacksKnownMaster(r)
 }
 
 // lacksKnownMaster reports whether the status has the certificates of a master that a run has not read.

@@ -37,7 +37,7 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 		return nil, nextstep.WithMissedCleanup(err, past)
 	}
 	if err := j.useDocumentsOf(run); err != nil {
-		return nil, nextstep.WithMissedCleanup(err, past)
+		return nil, nextstep.WithMissedCleanup(j.adviser().AfterEdit(err, past.Operation), past)
 	}
 	fmt.Fprintf(o.Notices, "resuming run %s of %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook))
 	j.docs.Playbook = past.Playbook(j.docs.Playbook)

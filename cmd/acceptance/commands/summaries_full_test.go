@@ -40,11 +40,11 @@ plays:
       - {id: restart, action: restart-container, with: {components: [kube-scheduler], method: manifest}}
       - {id: fail, action: assert, with: {that: false}}
 `, 0o600)
-	const parked = "a manifest that was moved away is on that host in "
+	const parked = "a manifest that was moved away is on "
 	for _, master := range []string{"m1", "m3"} {
 		require.NotContains(t, s.Ends(5, "run", playbook, "--yes", "--limit", master), parked, master)
 	}
-	folder := regexp.MustCompile(parked + `(\S+)`).FindStringSubmatch(s.Ends(5, "run", playbook, "--yes", "--limit", "m2"))
+	folder := regexp.MustCompile(parked + `m2 in (\S+)`).FindStringSubmatch(s.Ends(5, "run", playbook, "--yes", "--limit", "m2"))
 	require.NotNil(t, folder)
 	require.FileExists(t, filepath.Join(s.Dir, "m2", folder[1], "etc@kubernetes@manifests@kube-scheduler.yaml"))
 }

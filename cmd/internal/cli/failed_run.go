@@ -50,9 +50,12 @@ func (l job) leftovers(r result) (lines []string) {
 			parked = append(parked, name)
 		}
 	}
-	if len(replaced) > 0 {
+	if r.Origin.Resumes != "" { // Each attempt has a directory of its own.
+		id = ""
+	}
+	if len(replaced) > 0 && r.Origin.Undoes == "" {
 		lines = append(lines, display.Message("the original files are on %s in %s",
-			display.Names(replaced, 8), "/var/lib/certbook/replaced/"+id))
+			display.Names(replaced, 8), engine.ReplacedDir+"/"+id))
 	}
 	if len(parked) > 0 {
 		lines = append(lines, display.Message("a manifest that was moved away is on %s in %s",

@@ -1,9 +1,13 @@
 package nextstep
 
 import (
+	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"certbook/actions/status"
+	"certbook/engine/history"
 	"certbook/schema/display"
 )
 
@@ -24,4 +28,19 @@ func OpenInBrief(found status.Cluster) []string {
 		return append(lines, display.Message("%s; 'certbook status' says what to do", display.Line(unfinished[0].String())))
 	}
 	return append(lines, display.Message("%d earlier runs are unfinished; 'certbook status' says what to do", len(unfinished)))
+}
+
+// AfterEdit returns the error for an operation that cannot be resumed. If the user has edited one of its files, perhaps
+// to fix the failure, the error has the command for a new run.
+func (a Adviser) AfterEdit(err error, operation history.Operation) error {
+	var cause interface {
+		error
+		ChangedDocuments()
+	}
+	stopped := status.Stopped{Operation: operation}
+	if !errors.As(err, &cause) || stopped.Finish(a.Scope()).HasCommand() {
+		return err
+	}
+	ways := strings.Join(stopped.Ways(a.Scope()), "\nnext: ")
+	return fmt.Errorf("cannot resume run %s: %w\nnext: %s", operation.Last().ID, cause, ways)
 }

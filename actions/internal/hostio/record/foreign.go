@@ -95,12 +95,16 @@ func Overwritten(ctx context.Context, p engine.Probe) ([]Change, error) {
 
 // Overwrites returns warnings that name the entries that may be foreign. dir is where their copies are kept.
 func Overwrites(histories []History, dir string) (warnings []string) {
-	var forced []string
+	var forced, sinceKill []string
 	byCommand := map[string][]string{}
 	for _, h := range histories {
-		if h.Conflict {
+		switch {
+		case h.Conflict:
 			forced = append(forced, h.label())
-		} else if h.MayBeForeign() && !h.IsRestored() {
+		case h.IsRestored():
+		case h.Last().isAssumed:
+			sinceKill = append(sinceKill, h.Name)
+		case h.MayBeForeign():
 			step := cmp.Or(h.Command(), path.Base(h.Base.Dir))
 			byCommand[step] = append(byCommand[step], h.Name)
 		}
@@ -109,6 +113,10 @@ func Overwrites(histories []History, dir string) (warnings []string) {
 		warnings = append(warnings, display.Message(
 			"the rollback overwrites the changes of others to %s; it keeps their versions below %s",
 			Names(forced), dir))
+	}
+	if len(sinceKill) > 0 {
+		warnings = append(warnings, display.Message("the rollback undoes what has changed since a killed command began, "+
+			"whoever has changed it: %s; it keeps the versions that it replaces below %s", Names(sinceKill), dir))
 	}
 	for _, step := range slices.Sorted(maps.Keys(byCommand)) {
 		warnings = append(warnings, display.Message(

@@ -320,6 +320,21 @@ func TestForceUndoesAKilledCommand(t *testing.T) {
 	s.has(engine.ReplacedDir+"/two/undo/srv/edited", "command")
 }
 
+func TestARefusalNamesAllThatForceWouldUndo(t *testing.T) {
+	s := newSite(t, "/srv/written", "/srv/theirs")
+	s.backUp()
+	s.write("/srv/written")
+	ctx, kill := context.WithCancel(t.Context())
+	_, err := record.Watch(ctx, s.host, "command", s.steps, kill)
+	require.Error(t, err)
+	s.shell("echo later | tee written theirs")
+
+	rollback := undo.UndoRunSpec(time.Now).New(engine.Workspace{Run: "two", Step: "undo"}).(*undo.UndoRun)
+	rollback.Run = "run"
+	_, err = rollback.Check(t.Context(), s.host)
+	require.ErrorContains(t, err, "--force would also undo all later changes to /srv/theirs")
+}
+
 func TestOldVersionsOfAFetchedFile(t *testing.T) {
 	c, name := record.Controller{RunDir: t.TempDir(), Exchange: t.TempDir()}, filepath.Join(t.TempDir(), "key")
 	in := func(run string) record.Origin { return record.Origin{Run: run, Step: "fetch", Host: "m1"} }
