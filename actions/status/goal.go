@@ -85,6 +85,8 @@ func (s Stopped) goal(scope advice.Scope) goal {
 		if last.Resumable() && s.editedDocument() == "" {
 			g.instead = scope.Complete(advice.Resume(last.ID)).After(display.Message("or go forward again"))
 		}
+	case leavesNothing && g.goesBack: // The masters may have recorded that decision, which no rollback erases.
+		g.finish = again(in, scope).After(display.Message("finish backing out"))
 	case leavesNothing:
 		g.finish = again(in, scope).After(display.Message("try again"))
 	case g.finish.HasCommand():

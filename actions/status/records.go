@@ -47,10 +47,17 @@ func (all records) withCheck(check Cluster, runs history.Runs, create bool) reco
 	if isUnknown || runKnowsBetter || len(check.Hosts) == 0 {
 		return nil
 	}
+	return all.withKilledRun(check, runs).with(check)
+}
+
+// withKilledRun returns the records with the last run on a cluster, if that has ended without storing its result.
+func (all records) withKilledRun(c Cluster, runs history.Runs) records {
+	known, others := all.take(c)
+	last := append(records{known}, others...).lastRuns(runs)[0]
 	if last != nil && known.hasMissed(last) && known.catchUp(last) {
-		all = append(records{known}, others...)
+		return append(records{known}, others...)
 	}
-	return all.with(check)
+	return all
 }
 
 // absorb puts a record first, in place of all older ones about its cluster.

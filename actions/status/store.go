@@ -78,7 +78,12 @@ func (s Store) SaveFor(c *Cluster, channels string) (news []string, err error) {
 	seen := *c
 	seen.memory.isGone = isGone(seen.Inventory)
 	seen.visit.isSilent = channels == "" && seen.visit.isByHand
+	var runs history.Runs
+	if seen.Run == nil && len(seen.Unfinished) > 0 {
+		runs, _ = history.Dir(filepath.Dir(string(s))).Runs() // 'certbook status' names logs that cannot be read.
+	}
 	err = s.update(func(all records) records {
+		all = all.withKilledRun(seen, runs)
 		known, _ := all.take(seen)
 		// The message and the metrics of a run have its own inventory, name and threshold.
 		*c = merge(known, seen, true).concluded(seen.visit.worked...)

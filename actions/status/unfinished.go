@@ -108,6 +108,9 @@ func (c *Cluster) catchUp(r *history.Run) bool {
 	now.Machine, now.Checked, now.Locks, now.memory.Access = r.Origin.Machine, lastSign(r), c.Locks, c.memory.Access
 	now.add(replay.Report(), r.Origin.Invocation)
 	now.visit.isSilent = true // A run that was killed has sent nothing.
+	if now.Run != nil && r.Finished.IsZero() {
+		now.Run.Outcome = CutOff
+	}
 	known := c.Hosts != nil
 	wasNeverMaster := !known && r.Outcome == engine.OutcomeOK && now.isNoMaster()
 	for i, h := range now.Hosts {

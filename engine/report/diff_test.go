@@ -15,7 +15,7 @@ import (
 // hosts is harmless.
 func TestFiles(t *testing.T) {
 	hosts := []string{"m1", "m2"}
-	rep := planReport(hosts, serially("p", "masters", hosts))
+	rep := planReport(hosts, serially("p", hosts))
 	config := func(user, value string) string {
 		return "users:\n- name: " + user + "\n  client-certificate-data: " + strings.Repeat(value, 80) + "\n  client-key-data: REDACTED\n"
 	}

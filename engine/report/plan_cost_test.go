@@ -12,7 +12,7 @@ import (
 
 func onOneMaster(steps ...*engine.StepReport) *engine.Report {
 	hosts := []string{"m1"}
-	rep := planReport(hosts, serially("p", "masters", hosts))
+	rep := planReport(hosts, serially("p", hosts))
 	for _, step := range steps {
 		step.Play = "p"
 	}

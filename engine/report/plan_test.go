@@ -64,8 +64,8 @@ func planReport(hosts []string, plays ...engine.PlayReport) *engine.Report {
 }
 
 // serially returns a play that works on one host after the other.
-func serially(name, group string, hosts []string) engine.PlayReport {
-	p := engine.PlayReport{Name: name, Group: group}
+func serially(name string, hosts []string) engine.PlayReport {
+	p := engine.PlayReport{Name: name, Group: "masters"}
 	for _, host := range hosts {
 		p.Batches = append(p.Batches, []string{host})
 	}
@@ -77,7 +77,7 @@ func api(takes time.Duration) engine.Cost { return engine.Cost{Takes: takes, Kee
 // renewal is the plan of a renewal as the actions report it. The API server of the last of
 // several masters has to restart as well.
 func renewal(hosts ...string) *engine.Report {
-	rep := planReport(hosts, engine.PlayReport{Name: "survey", Group: "masters", Batches: [][]string{hosts}}, serially("renew", "masters", hosts))
+	rep := planReport(hosts, engine.PlayReport{Name: "survey", Group: "masters", Batches: [][]string{hosts}}, serially("renew", hosts))
 	for i, host := range hosts {
 		var certs []engine.Change
 		for _, name := range []string{"apiserver", "apiserver-etcd-client", "apiserver-kubelet-client", "front-proxy-client", "etcd-server", "etcd-peer", "etcd-healthcheck-client", "admin.conf", "controller-manager.conf", "scheduler.conf"} {
@@ -167,7 +167,7 @@ func own() *engine.Report {
 func recovery() *engine.Report {
 	hosts := []string{"m1", "m2", "m3"}
 	rep := planReport(hosts, engine.PlayReport{Name: "files", Group: "masters", Batches: [][]string{hosts}}, engine.PlayReport{Name: "processes", Group: "masters", Batches: [][]string{hosts}},
-		serially("cluster", "masters", hosts))
+		serially("cluster", hosts))
 	for _, host := range hosts {
 		rep.Steps[host] = []*engine.StepReport{
 			{Play: "files", ID: "renew", Verb: "renew", Object: "certificate", Status: engine.StatusPlanned, Changes: []engine.Change{{Subject: "apiserver", From: "expired (2d ago)", To: "renewed", Why: "expired", Cost: api(time.Second)}}},

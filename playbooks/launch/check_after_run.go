@@ -54,7 +54,7 @@ func (j *Job) checkAfterRun(ctx context.Context, r *Result, m mode, ctl Control)
 	return checked.Report
 }
 
-// needsCheck reports whether a run has failed on a cluster, or has to write the metrics of certificates that it has not read.
+// needsCheck reports whether a run has failed on a cluster, or has to report on certificates that it has not read.
 func (j *Job) needsCheck(r *Result, m mode) bool {
 	if j.isCheck() || r.Outcome == Interrupted || r.Outcome == Busy {
 		return false
@@ -65,8 +65,8 @@ func (j *Job) needsCheck(r *Result, m mode) bool {
 	}
 	isLastResult := !m.dryRun || m.unattended && r.Outcome != Due
 	writesMetrics := j.cluster.opt.Metrics != "" && isLastResult && !j.skipsStatus
-	isRollback := r.Origin.Undoes != "" && !m.dryRun // It only reads the hosts that it restores.
-	return (writesMetrics || isRollback) && j.lacksKnownMaster(r)
+	continuesRun := r.Origin.Undoes+r.Origin.Resumes != "" && !m.dryRun // It only verifies the hosts that it changes.
+	return (writesMetrics || continuesRun) && j.lacksKnownMaster(r)
 }
 
 // lacksKnownMaster reports whether the status has the certificates of a master that a run has not read.

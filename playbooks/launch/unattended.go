@@ -2,6 +2,7 @@ package launch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/playbooks/internal/monitoring"
+	"certbook/playbooks/internal/nextstep"
 	"certbook/schema/display"
 )
 
@@ -68,8 +70,9 @@ func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job,
 	hasWork := r.Outcome == Due || j.onlyWorkersFail(r)
 	refusal := j.cleanupRefusal(j.missedCleanups())
 	switch {
-	case refusal != nil && (hasWork || r.Outcome.OK()): // The refusal is reported like any other failure of a timer.
+	case refusal != nil && (hasWork || r.Outcome.OK() || r.Outcome == Busy): // No waiting would lift it.
 		r.Outcome, r.Err, r.Next = Failed, refusal, nil
+		r.check = j.checkAfterRun(ctx, r, m, ctl)
 	case hasWork:
 		r.Outcome, r.Err = j.mayRun(ctx, plan, r.Report)
 		r.Next = nil
@@ -143,7 +146,9 @@ func (j *Job) concludeCheck(ctx context.Context, r *Result) {
 		r.Attention = true
 	}
 	found := j.adviser().Status(j.ending(r))
-	if r.Err != nil {
+	if cause, isRefused := errors.AsType[nextstep.CleanupError](r.Err); isRefused { // The status has that advice itself.
+		found.Fail(cause.Error())
+	} else if r.Err != nil {
 		found.Fail(r.Err.Error())
 	}
 	reached := hostsWhere(r.Report, func(h *engine.HostReport) bool { return !h.Unreachable })

@@ -1,7 +1,6 @@
 package nextstep
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -38,10 +37,14 @@ func (a Adviser) MissedCleanupError(missed []history.MissedCleanup) error {
 	}
 	lines = append(lines, display.Message("no new run begins until the cleanup is done; nothing was changed"))
 	stopped := status.Stopped{Operation: missed[0].Operation}
-	lines = append(lines, "next: "+stopped.Ways(a.Scope())[0])
-	lines = append(lines, "next: "+display.Message("or do the cleanup by hand, and repeat this command with --break-lock"))
-	return errors.New(strings.Join(lines, "\n"))
+	byHand := display.Message("or do the cleanup by hand, and repeat this command with --break-lock")
+	return fmt.Errorf("%w\nnext: %s\nnext: %s", CleanupError(strings.Join(lines, "\n")), stopped.Ways(a.Scope())[0], byHand)
 }
+
+// CleanupError is the cause in an error of [Adviser.MissedCleanupError], without the advice.
+type CleanupError string
+
+func (e CleanupError) Error() string { return string(e) }
 
 // ReportMissedCleanups adds a finding to the report of a run for each host with missed steps.
 func ReportMissedCleanups(rep *engine.Report, missed []history.MissedCleanup) {

@@ -35,7 +35,11 @@ func Watch(ctx context.Context, h engine.Host, command string, earlier []engine.
 	if changed, err = w.finish(ctx); err != nil { // The directory of the watch stays, so that Unwatched reports this command.
 		return changed, display.Errorf("the changes of the step to files could not be recorded: %w", err)
 	}
-	return changed, w.cleanUp(ctx)
+	// The command has ended, and its changes are recorded. If its step failed now, a resume would run it a second time.
+	if err := w.cleanUp(ctx); err != nil {
+		engine.Warn(ctx, err.Error())
+	}
+	return changed, nil
 }
 
 // watch is the state of the files before one command.
