@@ -61,7 +61,7 @@ func TestGoNames(t *testing.T) {
 }
 
 var (
-	private   = regexp.MustCompile(`/(lab|internal)\b|package certbook$`) // the root only had tests
+	private   = regexp.MustCompile(`/(lab|internal|cmd/acceptance)\b|package certbook$`) // The root and cmd/acceptance only have tests.
 	qualifier = regexp.MustCompile(`certbook[\w/]*\.`)
 )
 

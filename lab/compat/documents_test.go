@@ -102,7 +102,9 @@ var actionRow = regexp.MustCompile(`(?m)^  ( *)([a-z0-9_, ]+):`)
 
 func (u *upgrade) actions(v version) map[string]action {
 	all := map[string]action{}
-	for _, name := range regexp.MustCompile(`(?m)^[a-z-]+`).FindAllString(u.want(0, v, "actions").stdout, -1) {
+	// A line begins with the name of one action, or is a list of names.
+	lines := regexp.MustCompile(`(?m)^[a-z-]+(, [a-z-]+)*`).FindAllString(u.want(0, v, "actions").stdout, -1)
+	for name := range strings.SplitSeq(strings.Join(lines, ", "), ", ") {
 		parts := regexp.MustCompile(`(?m)^(Arguments|Outputs, |Reverted by)`).Split(u.want(0, v, "actions "+name).stdout, -1)
 		a := action{outputs: facts{}}
 		for _, row := range actionRow.FindAllStringSubmatch(parts[len(parts)-3], -1) {
