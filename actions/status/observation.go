@@ -93,7 +93,11 @@ func (c *Cluster) AddCheck(check *engine.Report) {
 	}
 	for _, h := range run.Hosts { // A site's own playbook may report things at which no check looks.
 		if i := slices.IndexFunc(c.Hosts, func(checked overview.HostCheck) bool { return checked.Host == h.Host }); i >= 0 {
-			c.Hosts[i].Findings = withOlder(c.Hosts[i].Findings, h.Findings)
+			checked := c.Hosts[i].Findings
+			isInCheck := func(f engine.Finding) bool {
+				return slices.ContainsFunc(checked, func(other engine.Finding) bool { return other.What == f.What })
+			}
+			c.Hosts[i].Findings = withOlder(checked, slices.DeleteFunc(slices.Clone(h.Findings), isInCheck))
 		} else if len(h.Findings) > 0 || h.Expiry != nil {
 			c.Hosts = append(c.Hosts, h)
 		}

@@ -41,17 +41,22 @@ func overlayLines(rep *engine.Report, s Style) (list []Line) {
 	return list
 }
 
-// hasFinishedPlay reports whether a later batch of a play has begun after that of a host, which has not failed.
+// hasFinishedPlay reports whether a host has gone on to a later play, or a later batch has begun after its success.
 func hasFinishedPlay(rep *engine.Report, host, play string) bool {
+	hasBegun := func(host, play string) bool {
+		return slices.ContainsFunc(rep.Steps[host], func(step *engine.StepReport) bool { return step.Play == play })
+	}
 	i := slices.IndexFunc(rep.Plays, func(p engine.PlayReport) bool { return p.Name == play })
-	if i < 0 || rep.Hosts[host].Err != nil {
+	if i < 0 {
 		return false
+	}
+	if slices.ContainsFunc(rep.Plays[i+1:], func(later engine.PlayReport) bool { return hasBegun(host, later.Name) }) {
+		return true
 	}
 	batches := rep.Plays[i].Batches
 	own := slices.IndexFunc(batches, func(batch []string) bool { return slices.Contains(batch, host) })
-	return slices.ContainsFunc(slices.Concat(batches[own+1:]...), func(later string) bool {
-		return slices.ContainsFunc(rep.Steps[later], func(step *engine.StepReport) bool { return step.Play == play })
-	})
+	laterHosts := slices.Concat(batches[own+1:]...)
+	return rep.Hosts[host].Err == nil && slices.ContainsFunc(laterHosts, func(h string) bool { return hasBegun(h, play) })
 }
 
 // mayHaveLeftChanges reports whether what overlays have done on a host may still be in place after a failure.

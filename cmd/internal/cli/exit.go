@@ -178,7 +178,7 @@ func (l job) outcome(r result) error {
 		return nil
 	}
 	exit := &exitError{code: cmp.Or(map[launch.Outcome]int{launch.Waiting: r.attentionCode(), launch.Manual: 5}[r.Outcome], 1)}
-	if r.Report.Err != nil { // Hosts often fail, or wait, for the same reason.
+	if r.Report.Err != nil && errors.Is(r.Err, r.Report.Err) { // Hosts often fail, or wait, for the same reason.
 		exit.text = r.withNext(report.Failures(r.Report))
 	} else if r.Err != nil {
 		exit.text = r.withNext(r.Err.Error())

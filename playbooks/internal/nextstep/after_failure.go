@@ -9,6 +9,7 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/engine/report"
 	"certbook/playbooks"
 	"certbook/schema/advice"
 )
@@ -84,7 +85,11 @@ func (a Adviser) repeats(advised advice.Advice, id string) bool {
 // ShareCheck lets the report of the failed run have the result of the check. Of the problems that both have seen, the
 // check knows the cause. One that a run would fix, and that the check has not seen, is gone.
 func (a Adviser) ShareCheck(end Ending) {
-	if end.Check == nil || !end.NeedsAdvice {
+	if end.Check == nil {
+		return
+	}
+	if !end.NeedsAdvice {
+		completeHosts(end.Report, end.Check)
 		return
 	}
 	found := overview.New(end.Check, time.Now()).Diagnosed(status.Circumstances(end.Runs, a.IsOfCluster, a.Scope()))
@@ -104,5 +109,19 @@ func (a Adviser) ShareCheck(end Ending) {
 			}
 		}
 		h.Findings = kept
+	}
+}
+
+// completeHosts reports each problem of a run on all hosts on which the check has found it. A resumed run has not looked
+// at the hosts that were finished before.
+func completeHosts(run, check *engine.Report) {
+	for _, problem := range report.Problems(run) {
+		isSame := func(f engine.Finding) bool { return f.What == problem.What }
+		for name, h := range run.Hosts {
+			checked := check.Hosts[name]
+			if checked != nil && slices.ContainsFunc(checked.Findings, isSame) && !slices.ContainsFunc(h.Findings, isSame) {
+				h.Findings = append(slices.Clip(h.Findings), problem.Finding)
+			}
+		}
 	}
 }
