@@ -41,7 +41,7 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	isOpen := hasStopped && (stopped.Halfway || !wasFineSince)
 	missesOperation := isOpen && !stored.IsForCluster && !stopped.Owns(stored.Run)
 	resumes := slices.ContainsFunc(stored.Steps, func(a advice.Advice) bool { return a.Verb == advice.VerbResume })
-	cannotResume := isOpen && resumes && stopped.editedDocument() != ""
+	cannotResume := isOpen && (resumes || stopped.Owns(stored.Run)) && stopped.editedDocument() != ""
 	isOutdated := c.hasExpiredSinceCheck(now) || missesOperation || cannotResume
 	switch {
 	case last != nil && last.Running:

@@ -98,7 +98,8 @@ func TestSlowServers(t *testing.T) {
 			ctx, cancel = context.WithTimeout(t.Context(), 500*time.Millisecond)
 			defer cancel()
 			within(t, func() { _, err = h.Get(ctx, "http://"+address+"/x") })
-			require.ErrorContains(t, err, address)
+			require.Error(t, err)
+			require.NotContains(t, err.Error(), "http://", "the caller names the URL")
 			require.Less(t, len(err.Error()), 500)
 		})
 	}

@@ -119,7 +119,9 @@ func (r *repair) look(ctx context.Context, ctl Control) (*Result, error) {
 	taken := mapped(r.Steps, func(s TakenStep) *engine.Report { return s.Result.Report })
 	runs := r.site.cluster.allRuns()
 	r.site.adviserOf(check).DiagnoseForRepair(rep, runs, taken)
-	r.site.saveCheck(check, runs, false)
+	if !r.hasFailedRun { // That run has stored a check of its own, with its error and the next step.
+		r.site.saveCheck(check, runs, false)
+	}
 	for i, step := range rep.Route {
 		if isChoiceForCluster := !step.IsAutomatic() && step.Advice.Runs(advice.Restore); !isChoiceForCluster {
 			rep.Route[i].Advice = r.withOwnFlags(step.Advice)
