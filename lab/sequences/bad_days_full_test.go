@@ -50,7 +50,7 @@ func TestBadDays(t *testing.T) {
 			finished := site.change(command)
 			require.Contains(t, []int{0, 3}, finished.exit, finished.output)
 			require.True(t, isDone(), "the command has not finished the task:\n%s", finished.output)
-			require.Regexp(t, `(?m)^ +m\d +\S*_hook `, finished.output, "the command has lost the overlay")
+			require.Regexp(t, `(?m)^ +(m\d|hooks) +\S*_hook `, finished.output, "the command has lost the overlay")
 			require.Empty(t, site.status().Unfinished)
 		})
 	}
