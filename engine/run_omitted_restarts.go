@@ -63,7 +63,9 @@ func (s *stepRun) verifiesUse() bool {
 // isOpaque reports whether a step may cause a restart without saying so, as a command, a plugin or any hook may.
 func (x *execution) isOpaque(step *PlannedStep) bool {
 	isHook := x.FromOverlay != nil && x.FromOverlay(step.ID, step.Action)
-	return isHook || step.isCommand() || step.spec.Program != "" || step.spec.Anywhere && step.spec.Verb != ""
+	isPlugin := step.spec.Program != ""
+	actsOnAnyMachine := step.spec.Anywhere && step.spec.Verb != ""
+	return isHook || isPlugin || step.isCommand() || actsOnAnyMachine
 }
 
 // hasOpaqueSteps also looks at the steps that run between two plays of a host: in finally, or on other hosts.

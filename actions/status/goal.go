@@ -48,7 +48,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		g.finish, g.instead = advice.Advice{}, advice.Advice{}
 	case rep.NeedsAnswer():
 		g.finish = advice.Advice{}
-	case origin.Repair.HasCommand():
+	case origin.Repair.HasCommand(): // The same repair is repeated, whichever of its runs has failed.
 	case origin.Undoes != "" && len(doneFlags(rep)) > 0:
 		g.finish.Flags = advice.Join(append(g.finish.Flags.List(), doneFlags(rep)...)...)
 		g.finish.Text, g.needsFix = display.Message("undo by hand what the rollback cannot undo, then say so"), false

@@ -113,7 +113,7 @@ func (c Cluster) nextForFindings(scope advice.Scope, now time.Time) []string {
 	switch {
 	case hasExpired, slices.ContainsFunc(c.route, isRepair):
 		return []string{c.repair(scope).After(display.Message("repair the cluster")).String()}
-	case len(c.Unchecked)+len(c.hostErrors()) > 0:
+	case len(c.Unchecked)+len(c.hostErrors()) > 0: // The check at the end of this function comes first.
 	case hasCommand, c.Urgency(now) == certs.Fine:
 		return nil
 	case due >= 0:

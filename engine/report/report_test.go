@@ -143,7 +143,7 @@ run R: failed`)
 	out.Reset()
 	report.Result(&out, rep, report.Style{Color: true})
 	require.Contains(t, out.String(), "m1: \x1b[38;5;64mok\x1b[0m\n")
-	require.Contains(t, out.String(), "not started")
+	require.Contains(t, out.String(), "m2: \x1b[38;5;166mnot started\x1b[0m\n")
 	rep.Steps["m2"] = rep.Steps["m1"]
 	out.Reset()
 	report.Result(&out, rep, report.Style{Color: true})

@@ -66,7 +66,7 @@ func (j *Job) saveCheck(check *Result, runs history.Runs, create bool) {
 	adviser := j.adviser()
 	adviser.Warn = check.warn
 	err = store.SaveCheck(adviser.Status(nextstep.Ending{Report: check.Report}), runs, create)
-	if err != nil && !knowsNothing {
+	if err != nil && !knowsNothing { // A monitoring user may have no run directory, and no status to go out of date.
 		fmt.Fprintf(j.cluster.opt.Notices, "warning: the status lacks the result of this check, because it cannot be saved: %s\n", display.Line(err.Error()))
 	}
 }
