@@ -368,6 +368,7 @@ func sizes(t *testing.T) []int {
 // TestSteps runs steps that do nothing on this machine. A step must cost about the same in a long playbook as in a short one.
 func TestSteps(t *testing.T) {
 	certbook, loop := build(t, "certbook/cmd/certbook"), build(t, "certbook/lab/bench/loop")
+	released := buildRelease(t)
 	const short, long = 100, 1500 // A playbook can have about 2,000 steps.
 	costs := map[int]cost{}
 	for _, steps := range []int{short, long} {
@@ -378,10 +379,15 @@ func TestSteps(t *testing.T) {
 			fmt.Fprintf(&book, "  - {id: s%d, action: run-command, with: {argv: [echo, done-%d]}}\n", i, i)
 		}
 		n := strconv.Itoa(steps)
+		playbook := write(t, dir, "steps.yaml", book.String())
+		run := func(program string) []string {
+			return []string{program, "run", playbook, "--yes", "--run-dir", t.TempDir()}
+		}
 		medians := race(t, n+" steps that do nothing, on this machine", steps, []client{
 			{name: "floor: Go, with a log synced before and after each", argv: []string{loop, n, filepath.Join(dir, "log")}, want: "done-"},
 			{name: "the same without a log", argv: []string{loop, n}, want: "done-"},
-			{name: "certbook run", argv: []string{certbook, "run", write(t, dir, "steps.yaml", book.String()), "--yes", "--run-dir", filepath.Join(dir, "runs")}, want: "changed"},
+			{name: released.name, argv: run(released.program), want: "changed"},
+			{name: "certbook run", argv: run(certbook), want: "changed"},
 		})
 		costs[steps] = medians[len(medians)-1]
 	}

@@ -23,6 +23,7 @@ import (
 func TestCopies(t *testing.T) {
 	const most, to = 50, "/srv/certbook-bench"
 	certbook, floor := build(t, "certbook/cmd/certbook"), build(t, "certbook/lab/bench/copy")
+	released := buildRelease(t)
 	dir := t.TempDir()
 	var key string
 	var known, inventories, addresses, ports, places []string
@@ -66,11 +67,18 @@ func TestCopies(t *testing.T) {
 			key, trusted, strings.Join(inventories[:c.copies], "")))
 		book := write(t, dir, "copy.yaml", fmt.Sprintf("version: 1\nname: copy\nplays:\n- name: all\n  hosts: all\n  steps:\n  - {id: copy, action: copy-file, with: {from: controller, src: %s, dest: %s/file}}\n", file, to))
 		scp := fmt.Sprintf(`printf '%%s\n' "$@" | xargs -P %d -I{} scp -q -F none -c aes128-gcm@openssh.com -o BatchMode=yes -o UserKnownHostsFile=%s -i %s -P {} %s root@127.0.0.1:%s/file; echo copied`, most, trusted, key, file, to)
+		run := func(program string) []string {
+			return []string{
+				program, "run", book, "-i", inventory, "--yes",
+				"--forks", strconv.Itoa(most), "--ssh-config", "none", "--run-dir", t.TempDir(),
+			}
+		}
 		race(t, "Copying "+c.title, 1, []client{
 			{name: "floor: Go, one session per host, verified", argv: append([]string{floor, file, to + "/file", key, trusted}, addresses[:c.copies]...), want: "copied", before: empty},
 			{name: "the same, with a lock and a record", argv: append([]string{floor, file, to + "/file", key, trusted}, addresses[:c.copies]...), env: []string{"SAFE=" + engine.LockDir}, want: "copied", before: empty},
 			{name: "scp, not verified", argv: append([]string{"sh", "-c", scp, "sh"}, ports[:c.copies]...), want: "copied", before: empty},
-			{name: "certbook run", argv: []string{certbook, "run", book, "-i", inventory, "--yes", "--forks", strconv.Itoa(most), "--ssh-config", "none", "--run-dir", filepath.Join(dir, "runs")}, want: "wrote", before: empty},
+			{name: released.name, argv: run(released.program), want: "wrote", before: empty},
+			{name: "certbook run", argv: run(certbook), want: "wrote", before: empty},
 		})
 	}
 }
