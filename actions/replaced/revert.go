@@ -83,20 +83,34 @@ func (r *reversal) noteRestored(histories []record.History) {
 func (r *reversal) undoAs(ctx context.Context, user string, changes []record.Change) error {
 	histories, err := record.Histories(ctx, r.host, changes)
 	if err != nil {
-		return err
+		return withNames(err, user, changes)
 	}
 	r.noteRestored(histories)
 	histories, outlived, err := withoutOutlived(ctx, r.host, user, histories)
 	if err != nil {
-		return err
+		return withNames(err, user, changes)
 	}
 	review, err := record.NewReview(ctx, r.host, histories, r.objection)
 	if err != nil {
-		return err
+		return withNames(err, user, changes)
 	}
 	engine.Warn(ctx, review.Warnings...)
 	histories = slices.DeleteFunc(histories, func(h record.History) bool { return h.IsRestored() || review.Stays(h) })
 	return errors.Join(r.restore(ctx, user, histories), record.AsError(review.Findings), NotRestored(outlived))
+}
+
+// withNames adds the names of the files to a failure to read them in a home directory. Its user can cause such a
+// failure while the rest of the host is restored, so the error must say where to look.
+func withNames(err error, user string, changes []record.Change) error {
+	if err == nil || user == "" {
+		return err
+	}
+	var names []string
+	for _, c := range changes {
+		names = append(names, c.Name)
+	}
+	slices.Sort(names)
+	return display.Errorf("%s may not be restored: %w", record.Names(slices.Compact(names)), err)
 }
 
 func (r *reversal) objection(h record.History) string {
@@ -150,5 +164,5 @@ func (r *reversal) restore(ctx context.Context, user string, histories []record.
 			errs = append(errs, display.Errorf("%s is not restored; %s", h.Name, h.Base.WhereOldIs()))
 		}
 	}
-	return errors.Join(append(errs, err)...)
+	return errors.Join(append(errs, withNames(err, user, changes))...)
 }
