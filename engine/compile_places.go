@@ -97,7 +97,8 @@ func (e *placeExpander) checkPlaces() {
 		for _, place := range play.Places {
 			at, twice := first[place.Name]
 			if twice && place.IsForWholeRun() {
-				e.errs.Add(place.Pos, "the hook point %s is already declared (at %s); a run reaches it only once", place.Name, at)
+				e.errs.Add(place.Pos, "the hook point %s is already declared (at %s); a run reaches it only once",
+					place.Name, at)
 			}
 			first[place.Name] = place.Pos
 			for _, id := range place.Ignore {
@@ -122,7 +123,8 @@ func missingPlaces(book *schema.Playbook) []*schema.Diagnostic {
 	var notes []*schema.Diagnostic
 	for _, placed := range book.Placed {
 		if !book.HasPlace(placed.At.Value) {
-			text := fmt.Sprintf("playbook %q has no hook point %s, so these steps do not run", book.Name.Value, placed.At.Value)
+			text := fmt.Sprintf("playbook %q has no hook point %s, so these steps do not run", book.Name.Value,
+				placed.At.Value)
 			notes = append(notes, &schema.Diagnostic{Pos: placed.At.Pos, Message: text})
 		}
 	}

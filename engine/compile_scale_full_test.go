@@ -23,11 +23,14 @@ func TestManyHostsAreBounded(t *testing.T) {
 		fmt.Fprintf(&hosts, "  h%d:\n", i)
 	}
 	for i := range 10 {
-		fmt.Fprintf(&steps, "  - {id: s%d, action: look, when: 'host.name != \"\"', with: {text: '${run.id}-${host.name}'}}\n", i)
+		fmt.Fprintf(&steps,
+			"  - {id: s%d, action: look, when: 'host.name != \"\"', with: {text: '${run.id}-${host.name}'}}\n", i)
 	}
-	inv, err := schema.ParseInventory(&schema.Source{Name: "hosts.yaml", Data: []byte("version: 1\nhosts:\n" + hosts.String())})
+	inv, err := schema.ParseInventory(&schema.Source{Name: "hosts.yaml",
+		Data: []byte("version: 1\nhosts:\n" + hosts.String())})
 	require.NoError(t, err)
-	c := compiler(t, "plays:\n- name: p\n  hosts: all\n  steps:\n"+steps.String()+"  - {id: far, action: look, when: 'hosts.h7.steps.s3.count == 0 && all(values(hosts), .steps.s2.count == 0)'}\n")
+	c := compiler(t, "plays:\n- name: p\n  hosts: all\n  steps:\n"+steps.String()+"  - {id: far, action: look, when: "+
+		"'hosts.h7.steps.s3.count == 0 && all(values(hosts), .steps.s2.count == 0)'}\n")
 	c.Inventory = inv
 	before := allocated()
 	plan, err := c.Compile()

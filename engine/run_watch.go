@@ -17,7 +17,9 @@ func (s *stepRun) watched(ctx context.Context, step *PlannedStep, guards []Attem
 	var ownErr error
 	hasRun := false
 	// Like the lock, the record is no change of the host, so the commands that keep it are not logged.
-	changed, err := step.spec.Watch(s.collectWarnings(ctx), s.h.conn, step.ID, guards, func() { hasRun, ownErr = true, do() })
+	changed, err := step.spec.Watch(s.collectWarnings(ctx), s.h.conn, step.ID, guards, func() {
+		hasRun, ownErr = true, do()
+	})
 	for _, name := range changed {
 		s.event(Event{Kind: FileWritten, Path: name, Attempt: s.attempt})
 	}

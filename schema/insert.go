@@ -27,7 +27,8 @@ func (in Insertion) check(d *Decoder, item Value, plays, steps map[string]Pos) {
 	}
 	for _, step := range in.Steps {
 		if step.place != nil {
-			d.Add(step.place.Pos, "only a play can declare a hook point; to insert steps there, write {at: %s, steps: [...]}", step.place.Name)
+			d.Add(step.place.Pos, "only a play can declare a hook point; "+
+				"to insert steps there, write {at: %s, steps: [...]}", step.place.Name)
 		}
 	}
 	takePlaces(d, in.Plays)

@@ -84,7 +84,8 @@ func (d *Decoder) decodePlace(item Value) Step {
 		d.Add(item.keyPos("ignore"), "ignore: only the hook point before_host has this key")
 	}
 	if len(place.With) > 0 && !place.Precedes() {
-		d.Add(item.keyPos("with"), "with: only the hook points before_run and before_host have this key; later ones take their values from these")
+		d.Add(item.keyPos("with"), "with: only the hook points before_run and before_host have this key; "+
+			"later ones take their values from these")
 	}
 	return Step{place: place}
 }
@@ -137,7 +138,8 @@ func (p *Play) checkPlaces(d *Decoder) {
 	for i, place := range p.Places {
 		switch {
 		case place.IsForWholeRun() && hasOtherItems:
-			d.Add(place.Pos, "the hook point %s needs a play of its own, with all hosts that the run may change", place.Name)
+			d.Add(place.Pos, "the hook point %s needs a play of its own, with all hosts that the run may change",
+				place.Name)
 		case i > 0 && slices.Index(order, place.Name) <= slices.Index(order, p.Places[i-1].Name):
 			d.Add(place.Pos, "the hook point %s cannot come after %s in the same play", place.Name, p.Places[i-1].Name)
 		}

@@ -79,8 +79,10 @@ func TestPlaceNeedsItsOwnPosition(t *testing.T) {
 }
 
 func TestOverlayCannotDeclarePlacesOrPutPlaysThere(t *testing.T) {
-	require.ErrorContains(t, overlay(source("version: 1\ninsert: [{after: a, steps: [{place: after_host}]}]\n")), "only a play can declare a hook point")
-	require.ErrorContains(t, overlay(source("version: 1\ninsert: [{at: after_run, plays: []}]\n")), "a hook point takes steps")
+	require.ErrorContains(t, overlay(source("version: 1\ninsert: [{after: a, steps: [{place: after_host}]}]\n")),
+		"only a play can declare a hook point")
+	require.ErrorContains(t, overlay(source("version: 1\ninsert: [{at: after_run, plays: []}]\n")),
+		"a hook point takes steps")
 }
 
 func TestStepsAtAPlaceAreKeptApart(t *testing.T) {

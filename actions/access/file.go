@@ -100,7 +100,8 @@ func contentOf(name string) ([]byte, error) {
 }
 
 func (f file) unusable(err error) error {
-	return display.Errorf("%s: %s; nothing was changed: fix the file, or name another one with --kubeconfig", f.name, strings.TrimPrefix(err.Error(), "kubeconfig: "))
+	return display.Errorf("%s: %s; nothing was changed: fix the file, or name another one with --kubeconfig", f.name,
+		strings.TrimPrefix(err.Error(), "kubeconfig: "))
 }
 
 // field returns what an entry embeds, or else the file that it refers to; nil if there is neither.

@@ -25,7 +25,8 @@ func warnOfAggregatedAPIs(steps []*engine.StepReport) {
 	if !wasDue || isDue {
 		return
 	}
-	warning := display.Message("the in-memory certificate of kube-apiserver was due; also restart metrics-server and other aggregated API servers: their loopback certificates expire too")
+	warning := display.Message("the in-memory certificate of kube-apiserver was due; " +
+		"also restart metrics-server and other aggregated API servers: their loopback certificates expire too")
 	if !slices.Contains(last.Warnings, warning) {
 		last.Warnings = append(slices.Clip(last.Warnings), warning)
 	}

@@ -83,7 +83,8 @@ func TestCheckExpiryMemory(t *testing.T) {
 	res, _ = look()
 	final = false
 	require.Contains(t, res.Warnings, "the in-memory certificate of kube-apiserver expires "+end.UTC().Format(time.DateOnly)+
-		": a renewal restarts it; also restart metrics-server and other aggregated API servers: their loopback certificates expire too")
+		": a renewal restarts it; also restart metrics-server and other aggregated API servers: "+
+		"their loopback certificates expire too")
 	require.Contains(t, res.Warnings, "the in-memory certificate of kube-controller-manager expires "+now.Add(-nodetest.Day).UTC().Format(time.DateOnly)+
 		": this only matters to clients that verify it, such as a metrics scraper; a restart generates a new one")
 

@@ -155,7 +155,8 @@ func (a *CopyFile) warnOfLostGroup(ctx context.Context, p engine.Probe, old *eng
 	}
 	now, _ := a.readFile(ctx, p.LookAs(d.user), d.path) // The next Check reports an error.
 	if now != nil && now.GID != old.GID {
-		engine.Warn(ctx, display.Message("%s has lost its group %d, because %s is not in that group; check who can read it",
+		engine.Warn(ctx, display.Message(
+			"%s has lost its group %d, because %s is not in that group; check who can read it",
 			d.path, old.GID, d.user))
 	}
 }

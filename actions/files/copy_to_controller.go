@@ -145,7 +145,8 @@ func (a *CopyFile) pull(ctx context.Context, h engine.Host) error {
 		a.notePruned(old)
 		if err := record.RemoveCopies(old); err != nil {
 			a.pruned = nil
-			engine.Warn(ctx, display.Message("cannot remove the files of old runs, which contain private keys: %v", err))
+			engine.Warn(ctx,
+				display.Message("cannot remove the files of old runs, which contain private keys: %v", err))
 		}
 		return nil
 	})

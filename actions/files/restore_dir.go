@@ -34,7 +34,11 @@ func RestoreDirSpec() engine.Spec {
 		Object:  "file",
 		Scope:   engine.ScopeAnyHost,
 		Summary: "restore a directory from a backup",
-		Doc:     `Compares both trees by hash, mode and owner, and replaces the files that differ, each atomically. They get the ACLs and extended attributes that they have in the backup. Restored files get the current time, so that restart-container restarts the processes that read them. Files that are not in the backup are not removed. It refuses to change the data of a running etcd. A file that a process has open for writing stays as it is, and is reported.`,
+		Doc: `Compares both trees by hash, mode and owner, and replaces the files that differ, each atomically. ` +
+			`They get the ACLs and extended attributes that they have in the backup. ` +
+			`Restored files get the current time, so that restart-container restarts the processes that read them. ` +
+			`Files that are not in the backup are not removed. It refuses to change the data of a running etcd. ` +
+			`A file that a process has open for writing stays as it is, and is reported.`,
 		Example: `- id: restore
   action: restore-dir
   with:

@@ -51,7 +51,8 @@ func MemoryWarnings(memory []kube.Found, now time.Time, before time.Duration) []
 		if _, notAfter := f.Validity(); notAfter.Sub(now) > before {
 			continue
 		}
-		why := display.Message("a renewal restarts it; also restart metrics-server and other aggregated API servers: their loopback certificates expire too")
+		why := display.Message("a renewal restarts it; also restart metrics-server and other aggregated API servers: " +
+			"their loopback certificates expire too")
 		if f.Harmless {
 			why = display.Message("this only matters to clients that verify it, such as a metrics scraper; a restart generates a new one")
 		}

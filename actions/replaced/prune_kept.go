@@ -45,7 +45,11 @@ func PruneKeptSpecFor(runDir, exchange string) engine.Spec {
 		Object:  "old backup",
 		Scope:   engine.ScopeAnyHost,
 		Summary: "remove old backups and replaced files, which contain private keys",
-		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules as this action, with the variables keep_backups and keep_for. Use this action on hosts where runs no longer change anything. A run whose files are removed can no longer be rolled back. Only directories that Certbook created are removed, and the old versions of files that were fetched from the host. Unlike a run, it also removes the copies of what a rollback has overwritten, and names them.
+		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules ` +
+			`as this action, with the variables keep_backups and keep_for. Use this action on hosts where runs no ` +
+			`longer change anything. A run whose files are removed can no longer be rolled back. Only directories ` +
+			`that Certbook created are removed, and the old versions of files that were fetched from the host. ` +
+			`Unlike a run, it also removes the copies of what a rollback has overwritten, and names them.
 
 Whatever their age, it also removes the keys that a rotation has dropped from these
 directories. It keeps a directory with the last copy of a trusted CA key, and

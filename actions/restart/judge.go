@@ -89,7 +89,8 @@ func (a *RestartContainer) manual(ctx context.Context, p engine.Probe) ([]engine
 	}
 	return []engine.Finding{{
 		What: display.Message("kube-apiserver is not restarted, and %s: after that, no pod can be created through it", why),
-		Cure: display.Message("restart it, one master at a time; then restart metrics-server and other aggregated API servers, for example: kubectl -n kube-system rollout restart deployment metrics-server"),
+		Cure: display.Message("restart it, one master at a time; then restart metrics-server and other aggregated " +
+			"API servers, for example: kubectl -n kube-system rollout restart deployment metrics-server"),
 	}}, nil
 }
 

@@ -127,7 +127,9 @@ func (c Cluster) findings(filter func([]engine.Finding) []engine.Finding) []prob
 			if withFiles := c.withSiteFiles(f.Advice); withFiles != f.Advice {
 				f = f.With(withFiles)
 			}
-			i := slices.IndexFunc(list, func(p problem) bool { return p.What == f.What && c.fixOf(p.Finding) == c.fixOf(f) })
+			i := slices.IndexFunc(list, func(p problem) bool {
+				return p.What == f.What && c.fixOf(p.Finding) == c.fixOf(f)
+			})
 			if i < 0 {
 				i = len(list)
 				list = append(list, problem{Finding: f})

@@ -13,7 +13,8 @@ import (
 	"certbook/schema/display"
 )
 
-// goal is what the user has begun and not finished. It knows nothing of the state of the cluster; recommend.go adds that.
+// goal is what the user has begun and not finished. It knows nothing of the state of the cluster;
+// recommend.go adds that.
 type goal struct {
 	operation history.Operation
 
@@ -28,7 +29,8 @@ type goal struct {
 // goalOf returns the goal of a run or a plan that has just ended without success. Its error may know more than its log.
 func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope advice.Scope) goal {
 	run := &history.Run{ID: rep.Run.ID, Origin: origin, Outcome: rep.Outcome, Finished: rep.Run.Started}
-	isLogged := func(r *history.Run) bool { return r.ID == run.ID && r.Origin.Invocation != nil } // The disk may be full.
+	// A run may have no log, for example if the disk was full.
+	isLogged := func(r *history.Run) bool { return r.ID == run.ID && r.Origin.Invocation != nil }
 	if i := slices.IndexFunc(runs, isLogged); i >= 0 {
 		run = runs[i]
 	}
@@ -58,7 +60,8 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		g.instead = g.finish.After(display.Message("or, if the run that you are rolling back has broken the cluster"))
 		g.instead.Set = "health_gate=false"
 	case origin.Undoes == "" && errors.As(rep.Err, &mistake):
-		g.finish = again(origin.Invocation, scope).After(display.Message("correct that step in its file, and start a new run"))
+		correction := display.Message("correct that step in its file, and start a new run")
+		g.finish = again(origin.Invocation, scope).After(correction)
 		g.needsFix = false
 	case isNewRun && leavesNothing && wayOut.Text != "":
 		g.finish, g.needsFix = again(origin.Invocation, scope, wayOut.Set.List()...).After(wayOut.Text), false
@@ -117,7 +120,8 @@ func (s Stopped) newRun(scope advice.Scope) advice.Advice {
 	in := s.Last().Origin.Invocation
 	run := again(in, scope).After(display.Message("it cannot be resumed, so start a new run"))
 	if file := s.editedDocument(); file != "" {
-		run.Text = display.Message("it cannot be resumed, because %s was edited; restore that file, or start a new run", file)
+		run.Text = display.Message("it cannot be resumed, because %s was edited; restore that file, or start a new run",
+			file)
 	}
 	run.BreakLock = true
 	return run

@@ -69,7 +69,9 @@ func withRunDir(stored []advice.Advice, flag string) []advice.Advice {
 }
 
 // recommendFromLogs is [Cluster.Recommend] for an operation that was killed, or after which more has happened.
-func (c Cluster) recommendFromLogs(stopped Stopped, circumstances diagnosis.Circumstances, now time.Time) []advice.Advice {
+func (c Cluster) recommendFromLogs(
+	stopped Stopped, circumstances diagnosis.Circumstances, now time.Time,
+) []advice.Advice {
 	g := stopped.loggedGoal(circumstances.Scope)
 	before := c.stepsBefore(g, circumstances)
 	recovery := advice.Step{Kind: advice.KindRepair, Advice: c.command(advice.Run(advice.Recover))}
@@ -93,7 +95,8 @@ func (c Cluster) hasExpiredSinceCheck(now time.Time) bool {
 func (c Cluster) repair(scope advice.Scope) advice.Advice {
 	repair := scope.Complete(advice.Advice{Verb: advice.VerbRepair})
 	i := slices.IndexFunc(c.route, isRepair)
-	if i >= 0 && c.route[i].Advice.Runs(advice.Renew, advice.Recover) { // The stored advice knows more flags than the log.
+	// The stored advice knows more flags than the log.
+	if i >= 0 && c.route[i].Advice.Runs(advice.Renew, advice.Recover) {
 		repair.Flags = c.withSiteFiles(c.route[i].Advice).Flags
 	}
 	return repair
@@ -123,7 +126,8 @@ func (c Cluster) nextForFindings(scope advice.Scope, now time.Time) []string {
 		}
 		return []string{display.Message("renew the certificates that are due: %s", renewal)}
 	case len(c.faultsOfTimer()) > 0:
-		return []string{display.Message("once that is solved, repeat the command of the timer, or wait for its next run")}
+		return []string{display.Message(
+			"once that is solved, repeat the command of the timer, or wait for its next run")}
 	case namesProblem:
 		return []string{display.Message("once that is solved, check again: %s", check)}
 	}

@@ -83,7 +83,9 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 func (c *Cluster) AddCheck(check *engine.Report) {
 	run := *c
 	c.setHosts(check, &engine.Invocation{})
-	c.Unchecked = slices.DeleteFunc(slices.Clone(c.Unchecked), func(host string) bool { return c.host(host).Expiry != nil })
+	c.Unchecked = slices.DeleteFunc(slices.Clone(c.Unchecked), func(host string) bool {
+		return c.host(host).Expiry != nil
+	})
 	c.visit.hasCheck = true
 	if !c.visit.isRenewal {
 		c.visit.origin = threshold.Other
@@ -92,7 +94,8 @@ func (c *Cluster) AddCheck(check *engine.Report) {
 		return
 	}
 	for _, h := range run.Hosts { // A site's own playbook may report things at which no check looks.
-		if i := slices.IndexFunc(c.Hosts, func(checked overview.HostCheck) bool { return checked.Host == h.Host }); i >= 0 {
+		i := slices.IndexFunc(c.Hosts, func(checked overview.HostCheck) bool { return checked.Host == h.Host })
+		if i >= 0 {
 			checked := c.Hosts[i].Findings
 			isInCheck := func(f engine.Finding) bool {
 				return slices.ContainsFunc(checked, func(other engine.Finding) bool { return other.What == f.What })
@@ -138,7 +141,8 @@ func (c Cluster) current() (found overview.Overview, skipped []string) {
 		case c.wasJustRead(h):
 			found.Hosts = append(found.Hosts, h)
 		case neededAttention || hasFailed:
-			found.Hosts = append(found.Hosts, overview.HostCheck{Host: h.Host, Error: h.Error, Unreachable: h.Unreachable})
+			found.Hosts = append(found.Hosts,
+				overview.HostCheck{Host: h.Host, Error: h.Error, Unreachable: h.Unreachable})
 		case !isWorker(h):
 			skipped = append(skipped, h.Host)
 		}
@@ -208,8 +212,8 @@ func (c *Cluster) addChanges(rep *engine.Report, in *engine.Invocation) {
 	}
 }
 
-// renewedBy counts the certificates that a step has renewed. If it was killed just before its end, a resumed run has found
-// its work done, and the log only has what it was about to do.
+// renewedBy counts the certificates that a step has renewed. If it was killed just before its end, a resumed run has
+// found its work done, and the log only has what it was about to do.
 func renewedBy(step *engine.StepReport) (count int) {
 	if len(step.Done) == 0 && actions.RoleOf(step.Action) == engine.RoleRenewsDue {
 		return len(step.Changes)

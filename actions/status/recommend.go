@@ -21,7 +21,9 @@ type recommendation struct {
 
 // Recommend returns what to do after a run or a plan that has not succeeded, and keeps that for the status and the
 // notification. There are at most two steps. The run is among runs, with its outcome, unless it has no log.
-func (c *Cluster) Recommend(rep *engine.Report, origin engine.Origin, runs history.Runs, scope advice.Scope) []advice.Advice {
+func (c *Cluster) Recommend(
+	rep *engine.Report, origin engine.Origin, runs history.Runs, scope advice.Scope,
+) []advice.Advice {
 	g := goalOf(rep, origin, runs, scope)
 	var before []advice.Step
 	if c.visit.hasCheck {
@@ -129,8 +131,10 @@ func (c Cluster) stepsBefore(g goal, circumstances diagnosis.Circumstances) []ad
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(route[:end]), func(s advice.Step) bool {
-		isDecision := s.Kind == advice.KindPerson && s.Advice.HasCommand() // An example is the next stage of a rotation.
-		isInError := g.finish.IsZero() && s.Advice.Run != ""               // The error about a lock names the run that holds it.
+		// An example is the next stage of a rotation.
+		isDecision := s.Kind == advice.KindPerson && s.Advice.HasCommand()
+		// The error about a lock names the run that holds it.
+		isInError := g.finish.IsZero() && s.Advice.Run != ""
 		return s.Kind == advice.KindRoutine || isDecision && g.hookFailed || isInError
 	})
 }
@@ -156,7 +160,8 @@ func (c Cluster) reachHosts(g goal, command advice.Advice) string {
 		return ""
 	}
 	start := display.Message("start %s, which cannot be reached", display.Names(names, most))
-	if command.Verb == advice.VerbResume || isRotation(g.operation.Last().Origin.Playbook) { // These cannot leave out a host.
+	// These cannot leave out a host.
+	if command.Verb == advice.VerbResume || isRotation(g.operation.Last().Origin.Playbook) {
 		return start
 	}
 	text, quorum := advice.Reach(names...).String(), masters/2+1
@@ -165,11 +170,13 @@ func (c Cluster) reachHosts(g goal, command advice.Advice) string {
 	case lostMasters == 0 || !needsEtcd:
 		return text
 	case masters-lostMasters < quorum:
-		return text + "; " + display.Message("but etcd needs %d of these %d masters for a quorum: with fewer, new certificates "+
-			"cannot restore the cluster; restore a snapshot ('etcdutl snapshot restore') or start one member with "+
-			"--force-new-cluster, neither of which Certbook does", quorum, masters)
+		return text + "; " + display.Message(
+			"but etcd needs %d of these %d masters for a quorum: with fewer, new certificates "+
+				"cannot restore the cluster; restore a snapshot ('etcdutl snapshot restore') or start one member with "+
+				"--force-new-cluster, neither of which Certbook does", quorum, masters)
 	}
-	return text + "; " + display.Message("it counts towards etcd's quorum until you remove it ('etcdctl member remove')")
+	return text + "; " + display.Message(
+		"it counts towards etcd's quorum until you remove it ('etcdctl member remove')")
 }
 
 // isWorker reports whether a host was read, and has no CAs of a control plane.

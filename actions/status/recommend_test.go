@@ -21,7 +21,8 @@ import (
 func TestAdviceForLostMasters(t *testing.T) {
 	next := func(playbook string, gone ...string) string {
 		rep := &engine.Report{Order: []string{"m1", "m2", "m3"}, Hosts: map[string]*engine.HostReport{}}
-		rep.Outcome, rep.Plays = engine.OutcomeUnchanged, []engine.PlayReport{{Group: "masters", Batches: [][]string{rep.Order}}}
+		rep.Outcome, rep.Plays = engine.OutcomeUnchanged, []engine.PlayReport{{Group: "masters",
+			Batches: [][]string{rep.Order}}}
 		for _, name := range rep.Order {
 			rep.Hosts[name] = &engine.HostReport{Unreachable: slices.Contains(gone, name)}
 		}
@@ -33,8 +34,10 @@ func TestAdviceForLostMasters(t *testing.T) {
 	const again = "fix the problem, then try again: certbook run recover -i prod.yaml"
 	require.Equal(t, again, next("recover"))
 	require.Equal(t, again, next("recover", "m1", "m2", "m3"), "it is the network, or this machine")
-	require.Regexp(t, `^cannot reach m3: .* --limit '!m3'; it counts towards etcd's quorum.*\nthen try again`, next("recover", "m3"))
-	require.Contains(t, next("recover", "m2", "m3"), "--limit '!m2,!m3'; but etcd needs 2 of these 3 masters for a quorum")
+	require.Regexp(t, `^cannot reach m3: .* --limit '!m3'; it counts towards etcd's quorum.*\nthen try again`,
+		next("recover", "m3"))
+	require.Contains(t, next("recover", "m2", "m3"),
+		"--limit '!m2,!m3'; but etcd needs 2 of these 3 masters for a quorum")
 	require.NotContains(t, next("kubelets", "m3"), "quorum")
 }
 
@@ -60,9 +63,11 @@ func TestEveryChoice(t *testing.T) {
 		{Invocation: &engine.Invocation{Playbook: "rollback"}, Undoes: "earlier"},
 	} {
 		origin.Invocation.Overlays = []string{"site.yaml"}
-		for _, outcome := range []engine.Outcome{engine.OutcomeUnchanged, engine.OutcomeReverted, engine.OutcomePartial} {
+		for _, outcome := range []engine.Outcome{engine.OutcomeUnchanged, engine.OutcomeReverted,
+			engine.OutcomePartial} {
 			scope := ScopeOf(origin.Invocation)
-			g := goalOf(&engine.Report{Run: engine.RunInfo{ID: "failed", Started: now}, Outcome: outcome}, origin, nil, scope)
+			g := goalOf(&engine.Report{Run: engine.RunInfo{ID: "failed", Started: now}, Outcome: outcome}, origin, nil,
+				scope)
 			require.Regexp(t, `resume failed$|-f site\.yaml`, g.finish.Command())
 			for _, route := range routes {
 				chosen := Cluster{}.choose(g, route, scope)
@@ -100,7 +105,8 @@ func TestMetricsHaveNoOldDates(t *testing.T) {
 func TestClonesWithNumbersInTheirNames(t *testing.T) {
 	m := newMachine(t)
 	for _, name := range []string{"shop-00001001", "shop-00001002"} {
-		_, err := m.store.Save(new(m.result(found(true, 300), &engine.Invocation{Cluster: name, Inventory: name + ".yaml"})))
+		_, err := m.store.Save(new(m.result(found(true, 300),
+			&engine.Invocation{Cluster: name, Inventory: name + ".yaml"})))
 		require.NoError(t, err)
 	}
 	require.Contains(t, m.text(), "2 clusters")
@@ -129,7 +135,8 @@ func TestRetiredClusterIsDroppedUntilItsNextCheck(t *testing.T) {
 	require.NotNil(t, command, m.text())
 	require.NoError(t, exec.CommandContext(t.Context(), "sh", "-c", command[1]).Run())
 	list, _ := m.store.All()
-	logged := history.Runs{{ID: list[0].Run.ID, Started: now, Finished: now, Origin: engine.Origin{Invocation: inventory}}}
+	logged := history.Runs{{ID: list[0].Run.ID, Started: now, Finished: now,
+		Origin: engine.Origin{Invocation: inventory}}}
 	require.Empty(t, WithRuns(list, logged, "", m.now))
 
 	yesterday := time.Now().AddDate(0, 0, -1)

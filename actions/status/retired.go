@@ -12,8 +12,8 @@ import (
 	"certbook/schema/advice"
 )
 
-// The status lists each cluster that the audit logs know, and those must be kept. So a user drops a retired cluster with
-// an empty file beside its record. The cluster comes back with its next run or check.
+// The status lists each cluster that the audit logs know, and those must be kept. So a user drops a retired cluster
+// with an empty file beside its record. The cluster comes back with its next run or check.
 
 // markerOf returns the file that drops a cluster, or "" if the run directory is not known.
 func markerOf(c Cluster, runs history.Runs) string {

@@ -212,7 +212,8 @@ func TestMessagesHaveWholeCommandsOrNone(t *testing.T) {
 			}
 		}
 	}
-	require.Contains(t, Cluster{Error: "it is full: 'compact ; defrag'"}.details(""), "it is full:\n    compact\n    defrag")
+	require.Contains(t, Cluster{Error: "it is full: 'compact ; defrag'"}.details(""),
+		"it is full:\n    compact\n    defrag")
 }
 
 // TestKeepsWhatWasNotChecked completes what is known with earlier checks of other hosts.

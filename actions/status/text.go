@@ -149,7 +149,8 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 	}
 	switch all := l.Count(len(list), "cluster"); {
 	case len(list) == 0:
-		fmt.Fprintln(w, l.Say("No cluster is known here yet. To check one and record it: %s", advice.Check().ForUser().Command()))
+		fmt.Fprintln(w,
+			l.Say("No cluster is known here yet. To check one and record it: %s", advice.Check().ForUser().Command()))
 		fmt.Fprintln(w, l.Say("That checks this machine. To name the masters, add -i m1,m2,m3 or -i FILE."))
 	case waiting == 0:
 		fmt.Fprintln(w, l.Say("%s: nothing needs attention", all))
@@ -246,7 +247,8 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Line(l.Text(next)))
 	}
 	if drop := c.commandToDrop(now); drop != "" {
-		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("if retired"), 13), display.Line(l.Say("drop it from the status: %s", drop)))
+		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("if retired"), 13),
+			display.Line(l.Say("drop it from the status: %s", drop)))
 	}
 }
 

@@ -75,8 +75,9 @@ func (c Cluster) otherLocks() []Lock {
 	return slices.DeleteFunc(slices.Clone(c.Locks), func(l Lock) bool { return c.isUnfinished(l.Run) })
 }
 
-// Open says which runs, except the given one, are unfinished or have abandoned a lock, in lines. Of very many it has the
-// last ones. Unless the cluster has a next step, it ends with that for the newest run, which must be finished first.
+// Open says which runs, except the given one, are unfinished or have abandoned a lock, in lines. Of very many it has
+// the last ones. Unless the cluster has a next step, it ends with that for the newest run, which must be finished
+// first.
 func (c Cluster) Open(except string) (lines []string) {
 	var next []string
 	for _, u := range c.Unfinished[max(0, len(c.Unfinished)-most):] {

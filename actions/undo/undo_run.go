@@ -137,8 +137,9 @@ func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]record.History, e
 			return hasChange || a.logged(run)[f.Name] != "" && slices.Contains(a.runs()[:i], f.Base.Run())
 		}
 		if len(a.logged(run)) > 0 && !slices.ContainsFunc(files, kept) {
-			return nil, &engine.ObsoleteError{What: fmt.Sprintf("cannot undo the run: its files in %s have been removed "+
-				"(keep_for and keep_backups say how long they are kept)", path.Join(engine.ReplacedDir, run))}
+			return nil, &engine.ObsoleteError{What: fmt.Sprintf(
+				"cannot undo the run: its files in %s have been removed "+
+					"(keep_for and keep_backups say how long they are kept)", path.Join(engine.ReplacedDir, run))}
 		}
 	}
 	return files, nil
@@ -285,7 +286,8 @@ func (a *UndoRun) withAdviceToForce(ctx context.Context, p engine.Probe, files [
 	}
 	if len(others) > 0 {
 		return &engine.ObsoleteError{What: refused.Error() + "; " + display.Message(
-			"a command of the run was killed, so --force would also undo all later changes to %s", record.Names(others))}
+			"a command of the run was killed, so --force would also undo all later changes to %s",
+			record.Names(others))}
 	}
 	withForce := advice.Advice{Text: display.Message("to restore the old files all the same"), Set: "force=true"}
 	return refusal.Final(refused, withForce)
@@ -320,9 +322,11 @@ func (a *UndoRun) changedSince(files []record.History, later string) string {
 			display.Message("; use --force to restore the old version anyway, and to keep a copy of the present one")
 	case a.hasLog != nil && !a.hasLog(later):
 		return display.Message("%s changed by a later run, %s, whose log is not in this run directory; "+
-			"roll that one back first, on the machine and with the --run-dir with which it was started; or use --force", what, later)
+			"roll that one back first, on the machine and with the --run-dir with which it was started; "+
+			"or use --force", what, later)
 	}
-	return display.Message("%s changed by a later run, %s; undo that one first: 'certbook rollback %[2]s'; or use --force", what, later)
+	return display.Message(
+		"%s changed by a later run, %s; undo that one first: 'certbook rollback %[2]s'; or use --force", what, later)
 }
 
 // such names the files if there are several.

@@ -90,7 +90,8 @@ collects their results.`,
 	f.StringVar(&s.name, "site", fleet.DefaultSite, "`name` of this site in the fleet file")
 	f.StringVar(&runner.RunDir, "run-dir", launch.DefaultRunDir(), "`directory` for the logs, on a disk that outlives this machine")
 	f.StringVar(&runner.Program, "certbook", "", "the certbook `program`; by default the one beside this program, or in the PATH")
-	f.StringArrayVar(&allowed, "playbook", []string{defaultPlaybook}, "allow this `playbook`: a built-in one, or a file, which rollouts name without .yaml; can be repeated")
+	f.StringArrayVar(&allowed, "playbook", []string{defaultPlaybook},
+		"allow this `playbook`: a built-in one, or a file, which rollouts name without .yaml; can be repeated")
 	f.StringSliceVar(&s.variables, "allow-set", nil, "`names` of the variables that rollouts may change with --set, such as stage")
 	f.StringVar(&notifyFile, "notify", "", "send rollout notifications as configured in this `file`; see docs/reference/temporal.md")
 	return cmd
@@ -112,7 +113,8 @@ func (s *site) allow(list []string) error {
 	for _, playbook := range list {
 		name := strings.TrimSuffix(filepath.Base(playbook), filepath.Ext(playbook))
 		if _, err := os.Stat(playbook); err != nil && !slices.Contains(playbooks.Names(), playbook) {
-			return display.Errorf("--playbook %q is neither a file nor a built-in playbook%s", playbook, schema.Suggest(playbook, playbooks.Names()))
+			return display.Errorf("--playbook %q is neither a file nor a built-in playbook%s", playbook,
+				schema.Suggest(playbook, playbooks.Names()))
 		}
 		if book, err := launch.ReadPlaybook(playbook); err == nil && work.UndoesOneRun(book) { // Tasks report other errors.
 			return errRollback(s.file, s.name)

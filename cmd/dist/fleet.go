@@ -64,7 +64,8 @@ func fleetLicenses() (string, error) {
 			terms += "\n" + strings.TrimSpace(string(data)) + "\n"
 		}
 		if terms == "" {
-			return "", fmt.Errorf("%s has no licence file, so it cannot be distributed; use a version of the SDK that does not need it", name)
+			return "", fmt.Errorf("%s has no licence file, so it cannot be distributed; "+
+				"use a version of the SDK that does not need it", name)
 		}
 		text += "\n" + strings.Repeat("=", 80) + "\n" + name + "\n" + terms
 	}

@@ -68,7 +68,8 @@ func newResumption(op Operation) (*Resumption, error) {
 }
 
 // newestResumable returns the newest run, ignoring those that have ended without a change. If that
-// one cannot be resumed, it returns the newest unfinished run, which may be on another cluster, or else the newest of all.
+// one cannot be resumed, it returns the newest unfinished run, which may be on another cluster, or else the newest of
+// all.
 func (all Runs) newestResumable(newest *Run) *Run {
 	for _, r := range slices.Backward(all) {
 		if r.hadNothingToDo() || r.Outcome == engine.OutcomeUnchanged {
@@ -80,7 +81,8 @@ func (all Runs) newestResumable(newest *Run) *Run {
 		break
 	}
 	if open := all.Open(); len(open) > 0 && !newest.Running {
-		return slices.MaxFunc(open, func(a, b Operation) int { return strings.Compare(a.Last().ID, b.Last().ID) }).Last()
+		byStart := func(a, b Operation) int { return strings.Compare(a.Last().ID, b.Last().ID) }
+		return slices.MaxFunc(open, byStart).Last()
 	}
 	return newest
 }

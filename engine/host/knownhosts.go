@@ -155,7 +155,8 @@ func (v *hostKeyVerifier) verify(key ssh.PublicKey) error {
 		return v.reportRecorded(key)
 	}
 	return display.WithFix(&hostKeyError{ErrHostKeyUnknown, display.Message("unknown host key: %s presents %s %s, and there is no key for it in %s", v.name, key.Type(), ssh.FingerprintSHA256(key), strings.Join(v.files, ", "))},
-		display.Message("compare the fingerprint on the host with 'cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -', then record it with ssh or use --accept-new"))
+		display.Message("compare the fingerprint on the host with "+
+			"'cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -', then record it with ssh or use --accept-new"))
 }
 
 // trustsAuthority reports whether the files name a key as an authority for this host. No authority is trusted

@@ -66,7 +66,8 @@ func hasRenewed(step *engine.StepReport) bool {
 
 // mayHaveChangedHost reports whether a step may have changed the host, even if that has failed or was undone.
 func mayHaveChangedHost(step *engine.StepReport) bool {
-	wasApplied := slices.Contains([]engine.Status{engine.StatusChanged, engine.StatusFailed, engine.StatusReverted}, step.Status)
+	afterApply := []engine.Status{engine.StatusChanged, engine.StatusFailed, engine.StatusReverted}
+	wasApplied := slices.Contains(afterApply, step.Status)
 	isHook := step.FromOverlay && step.Effect != engine.Reads // A harmless one may have drained the node.
 	return (step.Effect == engine.Changes || isHook) && wasApplied
 }

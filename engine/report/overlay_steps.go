@@ -56,7 +56,8 @@ func hasFinishedPlay(rep *engine.Report, host, play string) bool {
 	batches := rep.Plays[i].Batches
 	own := slices.IndexFunc(batches, func(batch []string) bool { return slices.Contains(batch, host) })
 	laterHosts := slices.Concat(batches[own+1:]...)
-	return rep.Hosts[host].Err == nil && slices.ContainsFunc(laterHosts, func(h string) bool { return hasBegun(h, play) })
+	hasMovedOn := slices.ContainsFunc(laterHosts, func(h string) bool { return hasBegun(h, play) })
+	return rep.Hosts[host].Err == nil && hasMovedOn
 }
 
 // mayHaveLeftChanges reports whether what overlays have done on a host may still be in place after a failure.

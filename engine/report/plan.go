@@ -162,11 +162,13 @@ func (p *planned) rowsOf(s *engine.StepReport) []*row {
 	case s.Postponed != "":
 		return []*row{{step: s, verb: display.Message(notNow), subjects: []string{s.Play}, why: s.Postponed}}
 	case s.Withheld != "":
-		return []*row{{step: s, verb: display.Message("query"), subjects: []string{s.Withheld}, why: display.Message("a plan does not run it; --run-queries does")}}
+		return []*row{{step: s, verb: display.Message("query"), subjects: []string{s.Withheld},
+			why: display.Message("a plan does not run it; --run-queries does")}}
 	case s.Status == engine.StatusPending && s.Effect != engine.Reads:
 		return []*row{p.conditionalRow(s)}
 	case s.Status == engine.StatusPending && s.Printed == "":
-		return []*row{{step: s, verb: display.Message(check), subjects: []string{cmp.Or(p.Text(s.Name), p.Say("step %s", s.ID))}}}
+		return []*row{{step: s, verb: display.Message(check),
+			subjects: []string{cmp.Or(p.Text(s.Name), p.Say("step %s", s.ID))}}}
 	}
 	var rows []*row
 	for _, c := range s.Changes {
@@ -247,10 +249,13 @@ func byHosts(rows []*row, order []string) (list []*row) {
 			part.subjects = nil
 			part.hosts = slices.DeleteFunc(slices.Clone(order), func(host string) bool {
 				return !slices.ContainsFunc(rows, func(other *row) bool {
-					return r.isAlike(other) && slices.Contains(other.hosts, host) && slices.Contains(other.subjects, subject)
+					return r.isAlike(other) && slices.Contains(other.hosts, host) &&
+						slices.Contains(other.subjects, subject)
 				})
 			})
-			i := slices.IndexFunc(list, func(other *row) bool { return r.isAlike(other) && slices.Equal(other.hosts, part.hosts) })
+			i := slices.IndexFunc(list, func(other *row) bool {
+				return r.isAlike(other) && slices.Equal(other.hosts, part.hosts)
+			})
 			if i < 0 {
 				i = len(list)
 				list = append(list, &part)

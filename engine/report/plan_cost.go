@@ -88,7 +88,8 @@ func (p *planned) costs() []string {
 	switch {
 	case gaps.isTimeUnknown:
 	case len(gaps.untimed) > 0:
-		texts = append(texts, p.Say("This takes about %s, plus the time for %s.", p.about(p.takes()), p.steps(gaps.untimed)))
+		texts = append(texts,
+			p.Say("This takes about %s, plus the time for %s.", p.about(p.takes()), p.steps(gaps.untimed)))
 	default:
 		texts = append(texts, p.Say("This takes about %s.", p.about(p.takes())))
 	}

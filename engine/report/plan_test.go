@@ -77,7 +77,8 @@ func api(takes time.Duration) engine.Cost { return engine.Cost{Takes: takes, Kee
 // renewal is the plan of a renewal as the actions report it. The API server of the last of
 // several masters has to restart as well.
 func renewal(hosts ...string) *engine.Report {
-	rep := planReport(hosts, engine.PlayReport{Name: "survey", Group: "masters", Batches: [][]string{hosts}}, serially("renew", hosts))
+	rep := planReport(hosts, engine.PlayReport{Name: "survey", Group: "masters", Batches: [][]string{hosts}},
+		serially("renew", hosts))
 	for i, host := range hosts {
 		var certs []engine.Change
 		for _, name := range []string{"apiserver", "apiserver-etcd-client", "apiserver-kubelet-client", "front-proxy-client", "etcd-server", "etcd-peer", "etcd-healthcheck-client", "admin.conf", "controller-manager.conf", "scheduler.conf"} {
@@ -96,7 +97,8 @@ func renewal(hosts ...string) *engine.Report {
 			{Play: "renew", ID: "backup", Verb: "back up", Object: "directory", Status: engine.StatusPlanned, Changes: []engine.Change{{Subject: "/etc/kubernetes", To: "copied", Why: "so that a rollback can restore it", Cost: engine.Cost{Takes: 200 * time.Millisecond}}}},
 			{Play: "renew", ID: "renew", Verb: "renew", Object: "certificate", Status: engine.StatusPlanned, Changes: certs},
 			{Play: "renew", ID: "restart", Verb: "restart", Object: "component", Status: engine.StatusPlanned, Changes: restarts},
-			{Play: "renew", ID: "verify", Name: "that the new certificates are in use", Effect: engine.Reads, Status: engine.StatusPending, Reason: "checked after step renew"},
+			{Play: "renew", ID: "verify", Name: "that the new certificates are in use", Effect: engine.Reads,
+				Status: engine.StatusPending, Reason: "checked after step renew"},
 			{Play: "renew", ID: "result", Effect: engine.Reads, Status: engine.StatusPending, Reason: "checked after step renew"},
 		}
 	}
@@ -157,7 +159,8 @@ func own() *engine.Report {
 			{Play: "drain", ID: "backup", Status: engine.StatusSkipped, Disabled: true, Reason: "disabled: our storage snapshots /etc every hour"},
 			{Play: "drain", ID: "look", On: "lb1", Effect: engine.Reads, Status: engine.StatusPending, Withheld: "drain --status", Reason: "not run, because a document names the program: drain --status"},
 			{Play: "drain", ID: "out", On: "lb1", Verb: "run", Object: "command", Status: engine.StatusPlanned, Changes: []engine.Change{{Subject: drain, To: "run"}}},
-			{Play: "drain", ID: "back", Verb: "run", Object: "command", Status: engine.StatusPending, DependsOn: "look"},
+			{Play: "drain", ID: "back", Verb: "run", Object: "command", Status: engine.StatusPending,
+				DependsOn: "look"},
 		}
 	}
 	return rep
@@ -188,8 +191,10 @@ func TestPlanWithoutChanges(t *testing.T) {
 		return out.String()
 	}
 	require.Equal(t, "Nothing would change on 2 hosts.\n", text())
-	rep.Steps["w1"] = []*engine.StepReport{{Play: "p", ID: "s", Verb: "run", Status: engine.StatusPending, DependsOn: "ask"}}
-	require.Equal(t, "What would change on 2 hosts is only known during the run.\n\n  run  step s (w1), depending on step ask\n", text())
+	rep.Steps["w1"] = []*engine.StepReport{{Play: "p", ID: "s", Verb: "run", Status: engine.StatusPending,
+		DependsOn: "ask"}}
+	require.Equal(t, "What would change on 2 hosts is only known during the run.\n\n  run  step s (w1), "+
+		"depending on step ask\n", text())
 }
 
 // TestVerbosePlan checks the list of all steps.

@@ -26,7 +26,8 @@ func TestCopiesOfReplacedCertificates(t *testing.T) {
 	replace("m2", "admin.conf", "2026-12-01T08:30:59Z", engine.StatusChanged)
 	end := time.Date(2026, 12, 1, 8, 30, 59, 0, time.UTC)
 	require.Equal(t, report.Replaced{Host: "m2", Name: "admin.conf", NotAfter: end, Serial: "SN=256", CredentialID: "X509SHA256=ab"}, report.ReplacedIn(rep)[1])
-	require.Contains(t, said(rep.Ended)[0].Text, "from the old admin.conf, super-admin.conf start expiring on 1 Dec 2026, 08:30 UTC;")
+	require.Contains(t, said(rep.Ended)[0].Text,
+		"from the old admin.conf, super-admin.conf start expiring on 1 Dec 2026, 08:30 UTC;")
 	require.Contains(t, said(end.AddDate(0, 1, 0))[0].Text, " started expiring on 1 Dec 2026")
 	require.Contains(t, report.Deeds(rep), said(rep.Ended)[0])
 }

@@ -183,7 +183,9 @@ func nextRun(rep *engine.Report, s Style) []Line {
 
 // unknownDue names the masters because of which nobody knows when the next renewal is due.
 func unknownDue(leftOut *engine.Report, s Style) string {
-	unread := slices.DeleteFunc(slices.Clone(leftOut.Order), func(host string) bool { return !leftOut.Hosts[host].Due.IsZero() })
+	unread := slices.DeleteFunc(slices.Clone(leftOut.Order), func(host string) bool {
+		return !leftOut.Hosts[host].Due.IsZero()
+	})
 	if len(unread) == 1 {
 		return s.Say("renewal unknown: %s was not checked", s.Names(unread, mostNames))
 	}

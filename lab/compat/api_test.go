@@ -61,7 +61,8 @@ func TestGoNames(t *testing.T) {
 }
 
 var (
-	private   = regexp.MustCompile(`/(lab|internal|cmd/acceptance)\b|package certbook$`) // The root and cmd/acceptance only have tests.
+	// The root and cmd/acceptance only have tests.
+	private   = regexp.MustCompile(`/(lab|internal|cmd/acceptance)\b|package certbook$`)
 	qualifier = regexp.MustCompile(`certbook[\w/]*\.`)
 )
 

@@ -18,7 +18,8 @@ func TestStatusOfACheck(t *testing.T) {
 		const lost = "box/m2/etc/kubernetes/pki/front-proxy-ca.crt"
 		const check = "check --warn 1d" + allMasters
 		u.sandbox("--try")
-		u.want(3, u.old, "run check --unattended"+allMasters) // Up to 0.9.0, a check only updates the status of a cluster that has had a run.
+		// Up to 0.9.0, a check only updates the status of a cluster that has had a run.
+		u.want(3, u.old, "run check --unattended"+allMasters)
 		certificate := u.take(lost)
 		u.want(3, u.old, check)
 

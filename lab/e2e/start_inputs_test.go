@@ -142,7 +142,8 @@ func awaitAllComponents(t *testing.T) {
 // footprint describes the certificates, the backups and the kubelet of each master.
 func footprint(t *testing.T) (all []string) {
 	for _, n := range lab.Nodes {
-		all = append(all, shell(t, n, "cat /etc/kubernetes/*.conf /etc/kubernetes/pki/*.crt | cksum; pidof kubelet; echo /var/backups/certbook/*"))
+		all = append(all, shell(t, n, "cat /etc/kubernetes/*.conf /etc/kubernetes/pki/*.crt | cksum; pidof kubelet; "+
+			"echo /var/backups/certbook/*"))
 	}
 	return all
 }

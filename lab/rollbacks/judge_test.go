@@ -71,7 +71,8 @@ func (j *judge) verdict(t *testing.T, end, everywhere snapshot, said string) (ex
 	isNamed := func(name string) bool {
 		return regexp.MustCompile(regexp.QuoteMeta(name) + `([\s,;:]|$)`).MatchString(said)
 	}
-	claimsSuccess := strings.Contains(said, "all changes were rolled back") || strings.Contains(said, "try again: certbook run")
+	claimsSuccess := strings.Contains(said, "all changes were rolled back") ||
+		strings.Contains(said, "try again: certbook run")
 
 	for _, name := range differing(j.expected, end.entries) {
 		exceptions++

@@ -293,7 +293,8 @@ func hasEnded(pid string) bool {
 }
 
 // routine matches what Certbook says about all files that it changes. That does not count as naming an exception.
-var routine = regexp.MustCompile(`(?m)^ +(\S+ +\S+ +(changing|changed)|restored|wrote) .*$|the rollback undoes what has changed .*`)
+var routine = regexp.MustCompile(
+	`(?m)^ +(\S+ +\S+ +(changing|changed)|restored|wrote) .*$|the rollback undoes what has changed .*`)
 
 func withoutRoutine(said string) string { return routine.ReplaceAllString(said, "") }
 

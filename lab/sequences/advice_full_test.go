@@ -45,7 +45,8 @@ func TestCopiedCertificatesAreRepairedFirst(t *testing.T) {
 
 	c.do("run renew force=true")
 	require.Equal(t, 1, c.last().exit, "the cluster cannot spare m1")
-	const repairThenRetry = `first, repair the cluster: certbook repair .*\n.*then try again: certbook run renew --set force=true`
+	const repairThenRetry = `first, repair the cluster: certbook repair .*\n.*then try again: ` +
+		`certbook run renew --set force=true`
 	require.Regexp(t, repairThenRetry, c.last().errors)
 	require.Regexp(t, repairThenRetry, c.ask("status").output)
 

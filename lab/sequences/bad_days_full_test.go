@@ -234,7 +234,8 @@ func (s *site) status() clusterStatus {
 	var status struct{ Clusters []clusterStatus }
 	require.NoError(s, json.Unmarshal([]byte(s.paste("certbook status -o json").output), &status))
 	require.Len(s, status.Clusters, 2)
-	return status.Clusters[slices.IndexFunc(status.Clusters, func(c clusterStatus) bool { return c.Inventory == s.box.Inventory() })]
+	isSandbox := func(c clusterStatus) bool { return c.Inventory == s.box.Inventory() }
+	return status.Clusters[slices.IndexFunc(status.Clusters, isSandbox)]
 }
 
 func TestBackingOutIsNeverTurnedForward(t *testing.T) {

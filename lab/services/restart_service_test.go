@@ -135,7 +135,8 @@ func TestRollbackReturnsState(t *testing.T) {
 		harmlessStop = "action: run-command, with: {argv: [systemctl, stop, app], harmless: true}"
 		start        = "action: run-command, with: {argv: [systemctl, start, app], undo: [systemctl, stop, app]}"
 		always       = "action: restart-service, with: {name: app}"
-		define       = `action: write-file, with: {dest: /srv/units/app.service, text: "[Service]\nExecStart=/srv/load start"}`
+		define       = `action: write-file, with: {dest: /srv/units/app.service, text: "[Service]\n` +
+			`ExecStart=/srv/load start"}`
 	)
 	for name, c := range map[string]struct {
 		arrange string

@@ -17,7 +17,8 @@ func TestLintCacheLosesNothing(t *testing.T) {
 	dir := t.TempDir()
 	playbook := writeDocument(t, dir, "picky.yaml", picky)
 	writeDocument(t, dir, "vars.yaml", "version: 1\nname: vars\nvars: {wait: soon}\n")
-	writeDocument(t, dir, "step.yaml", "version: 1\nname: step\nsteps: [{id: by_value, with: {within: '${vars.label}'}}]\n")
+	writeDocument(t, dir, "step.yaml",
+		"version: 1\nname: step\nsteps: [{id: by_value, with: {within: '${vars.label}'}}]\n")
 	const usual = "hosts: {m1: {}, m2: {}}\ngroups: {masters: {hosts: [m1, m2]}}\n"
 	const withWorker = "groups: {masters: {hosts: [m1]}, workers: {hosts: [w1]}}\nvars: {extra: 1}\n"
 	cases := []struct{ inventory, says string }{
@@ -33,7 +34,8 @@ func TestLintCacheLosesNothing(t *testing.T) {
 		{usual + "vars: {extra: 1, count: 2000}", "its loops take too long"},
 		{usual + "vars: {extra: 1}\noverlays: [vars.yaml]", `not a duration: "soon"`},
 		{usual + "vars: {extra: 1}\noverlays: [step.yaml]", `not a duration: "at 5s"`},
-		{"hosts: {m1: {}, odd: {}}\ngroups: {masters: {hosts: [m1, odd]}}\nvars: {extra: 1}", `not a duration: "never"`},
+		{"hosts: {m1: {}, odd: {}}\ngroups: {masters: {hosts: [m1, odd]}}\nvars: {extra: 1}",
+			`not a duration: "never"`},
 		{"hosts: {a1: {}}\ngroups: {masters: {hosts: [a1]}}\nvars: {extra: 1}", `no host "m1"`},
 		{"hosts: {m1: {}, w1: {}}\n" + withWorker, "w1"},
 		{"hosts: {m1: {}, w1: {vars: {wait: later}}}\n" + withWorker, `not a duration: "later"`},
@@ -42,7 +44,8 @@ func TestLintCacheLosesNothing(t *testing.T) {
 	}
 	var files, alone []string
 	for i, c := range cases {
-		files = append(files, writeDocument(t, dir, fmt.Sprint("inventory-", i, ".yaml"), "version: 1\n"+c.inventory+"\n"))
+		files = append(files,
+			writeDocument(t, dir, fmt.Sprint("inventory-", i, ".yaml"), "version: 1\n"+c.inventory+"\n"))
 		alone = append(alone, examined(t, nil, files[i], playbook))
 		require.Contains(t, alone[i], c.says, c.inventory)
 	}

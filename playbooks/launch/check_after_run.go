@@ -41,7 +41,8 @@ func (j *Job) checkAfterRun(ctx context.Context, r *Result, m mode, ctl Control)
 		return nil
 	}
 	look := mode{dryRun: true, unattended: m.unattended, follows: r.Report}
-	hasWorkers := ctl.Workers || slices.ContainsFunc(j.Workers(), func(name string) bool { return r.Report.Hosts[name] != nil })
+	isInRun := func(name string) bool { return r.Report.Hosts[name] != nil }
+	hasWorkers := ctl.Workers || slices.ContainsFunc(j.Workers(), isInRun)
 	checked, err := check.check(limited, look, Control{Workers: hasWorkers})
 	if err != nil || ctx.Err() != nil {
 		return nil
@@ -59,7 +60,11 @@ func (j *Job) needsCheck(r *Result, m mode) bool {
 	if j.isCheck() || r.Outcome == Interrupted || r.Outcome == Busy {
 		return false
 	}
-	failure := nextstep.Failure{Playbook: cmp.Or(j.BasedOn(), r.Origin.Playbook), Report: r.Report, Waits: r.Outcome == Waiting}
+	failure := nextstep.Failure{
+		Playbook: cmp.Or(j.BasedOn(), r.Origin.Playbook),
+		Report:   r.Report,
+		Waits:    r.Outcome == Waiting,
+	}
 	if r.Err != nil && failure.NeedsCheck() {
 		return true
 	}
@@ -73,7 +78,8 @@ func (j *Job) needsCheck(r *Result, m mode) bool {
 func (j *Job) lacksKnownMaster(r *Result) bool {
 	in := j.origin.Invocation
 	var read []overview.HostCheck
-	if r.Origin.Resumes == "" && (r.Err == nil || r.Outcome == Waiting) { // What an earlier attempt has read may be days old.
+	// What an earlier attempt has read may be days old.
+	if r.Origin.Resumes == "" && (r.Err == nil || r.Outcome == Waiting) {
 		read = status.Of(r.Report, in, time.Now()).Hosts
 	}
 	isUnread := func(known overview.HostCheck) bool {

@@ -146,7 +146,8 @@ func (j *Job) concludeCheck(ctx context.Context, r *Result) {
 		r.Attention = true
 	}
 	found := j.adviser().Status(j.ending(r))
-	if cause, isRefused := errors.AsType[nextstep.CleanupError](r.Err); isRefused { // The status has that advice itself.
+	// The status has that advice itself.
+	if cause, isRefused := errors.AsType[nextstep.CleanupError](r.Err); isRefused {
 		found.Fail(cause.Error())
 	} else if r.Err != nil {
 		found.Fail(r.Err.Error())

@@ -57,7 +57,8 @@ plays:
 	code, stdout, stderr := clitest.Certbook(t, "run", playbook, "--root", dir, "--yes", "--run-dir", runs)
 	require.Equal(t, 5, code)
 	require.Contains(t, stdout, "localhost: partly changed\n")
-	require.Contains(t, stderr, "\nnext: check that "+runs+" is writable and has free space, or use another --run-dir\nnext: fix the problem, then finish the run: certbook resume ")
+	require.Contains(t, stderr, "\nnext: check that "+runs+" is writable and has free space, "+
+		"or use another --run-dir\nnext: fix the problem, then finish the run: certbook resume ")
 	require.NoFileExists(t, filepath.Join(dir, "second"))
 	require.NoError(t, os.Remove(filepath.Join(runs, "full")))
 	code, stdout, stderr = clitest.Certbook(t, "resume", "--run-dir", runs, "--yes")

@@ -92,7 +92,8 @@ func TestInterruptOnce(t *testing.T) {
 			require.Equal(t, code, b.Ends(t))
 			require.Contains(t, b.Errors.String(), "first                  changed")
 			require.Contains(t, b.Out.String(), "localhost: partly changed\n")
-			require.Regexp(t, `certbook: interrupted\nnext: finish the run: certbook resume \S+ --run-dir `, b.Errors.String())
+			require.Regexp(t, `certbook: interrupted\nnext: finish the run: certbook resume \S+ --run-dir `,
+				b.Errors.String())
 			b.stopped(t, `"left":["localhost/second","localhost/third"]`)
 		})
 	}
@@ -109,7 +110,8 @@ func TestInterruptTwice(t *testing.T) {
 	require.ErrorIs(t, err, syscall.EPIPE, "the step's command goes on")
 	// What the command has done by then nobody knows, and nothing brings it back.
 	require.Equal(t, 130, code)
-	require.Regexp(t, `(?m)^certbook: interrupted\nnext: finish the run: certbook resume \S+ --run-dir \S+$`, b.Errors.String())
+	require.Regexp(t, `(?m)^certbook: interrupted\nnext: finish the run: certbook resume \S+ --run-dir \S+$`,
+		b.Errors.String())
 	require.Contains(t, b.Out.String(), "localhost: failed, needs manual attention\n")
 	b.stopped(t, `"left":["localhost/first","localhost/second","localhost/third"]`)
 }

@@ -44,7 +44,8 @@ plays:
 	for _, master := range []string{"m1", "m3"} {
 		require.NotContains(t, s.Ends(5, "run", playbook, "--yes", "--limit", master), parked, master)
 	}
-	folder := regexp.MustCompile(parked + `m2 in (\S+)`).FindStringSubmatch(s.Ends(5, "run", playbook, "--yes", "--limit", "m2"))
+	summary := s.Ends(5, "run", playbook, "--yes", "--limit", "m2")
+	folder := regexp.MustCompile(parked + `m2 in (\S+)`).FindStringSubmatch(summary)
 	require.NotNil(t, folder)
 	require.FileExists(t, filepath.Join(s.Dir, "m2", folder[1], "etc@kubernetes@manifests@kube-scheduler.yaml"))
 }

@@ -92,5 +92,6 @@ func TestEveryArgumentOfTheBasicStepsCounts(t *testing.T) {
 	// An argument that only the run knows gets its backup, too.
 	late := clitest.Overlay(t, "- {id: renew, with: {force: '${steps.ask.rc == 0}'}}\n"+
 		"insert: [{before: gate, steps: [{id: ask, action: run-command, with: {argv: ['true'], read_only: true}}]}]\n")
-	require.Regexp(t, `(?s)back up .*renew +certificates \(step renew\), depending`, s.Ends(0, append([]string{"plan"}, late...)...))
+	require.Regexp(t, `(?s)back up .*renew +certificates \(step renew\), depending`,
+		s.Ends(0, append([]string{"plan"}, late...)...))
 }

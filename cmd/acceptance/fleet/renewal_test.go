@@ -29,7 +29,8 @@ func TestRolloutRenewsEveryCluster(t *testing.T) {
 	for _, cluster := range []string{"c1", "c2"} {
 		for _, master := range clitest.SandboxMasters {
 			pki := g.path(cluster + "/" + master + "/etc/kubernetes/pki")
-			require.True(t, clitest.OpenSSLAccepts(t, pki+"/ca.crt", pki+"/apiserver.crt", 300), "%s of %s", master, cluster)
+			require.True(t, clitest.OpenSSLAccepts(t, pki+"/ca.crt", pki+"/apiserver.crt", 300), "%s of %s", master,
+				cluster)
 		}
 		require.Equal(t, []string{"ok"}, g.runs(cluster))
 	}

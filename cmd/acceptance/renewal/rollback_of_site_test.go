@@ -75,7 +75,8 @@ func TestAPrunedVersionOfAFetchedFileIsARemoval(t *testing.T) {
 	t.Parallel()
 	dest := filepath.Join(t.TempDir(), "got")
 	nodetest.Put(t, dest, "mine", 0o600)
-	s := newOwnPlaybook(t, "hosts: m1, steps: [{id: f, action: copy-file, with: {src: /srv/a, to: controller, dest: "+dest+"}}]")
+	s := newOwnPlaybook(t,
+		"hosts: m1, steps: [{id: f, action: copy-file, with: {src: /srv/a, to: controller, dest: "+dest+"}}]")
 	s.put("own.yaml", nodetest.Text(t, s.at("own.yaml"))+"vars: {keep_backups: 1}\n")
 	for i := range 2 {
 		s.put("m1/srv/a", strconv.Itoa(i))

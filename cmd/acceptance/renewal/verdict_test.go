@@ -24,7 +24,8 @@ func TestOneVerdict(t *testing.T) {
 	m := masters(t, append(trees, foreign)...)
 	code, stdout, _ := m.Run(t, "check")
 	require.Zero(t, code, "a master of another cluster is not odd")
-	require.Regexp(t, `^4 masters: all \d+ certificates are valid; .*; cluster checks skipped \(verify_served is false\)\n$`, stdout)
+	require.Regexp(t,
+		`^4 masters: all \d+ certificates are valid; .*; cluster checks skipped \(verify_served is false\)\n$`, stdout)
 	kubeadm.Reissue(t, foreign, []string{"apiserver"}, time.Now().AddDate(-1, 0, 0), time.Now().AddDate(0, 0, 8))
 	_, stdout, _ = m.Run(t, "check")
 	code, _, stderr := clitest.Certbook(t, append(pasted(t, stdout), "--set", "restart=none", "--yes", "--run-dir", m.RunDir)...)

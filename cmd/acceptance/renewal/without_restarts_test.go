@@ -31,7 +31,8 @@ func TestPlanAndRunAgreeWithoutRestarts(t *testing.T) {
 	tooEarly, tooLate := withStep("at: before_host"), withStep("at: after_host")
 	for _, command := range []string{"plan", "run --yes", "plan" + tooEarly, "plan" + tooLate} {
 		out := ends(1, command)
-		require.Contains(t, out, "restart=none prevents the required restart of kube-controller-manager, kube-scheduler")
+		require.Contains(t, out,
+			"restart=none prevents the required restart of kube-controller-manager, kube-scheduler")
 		require.Contains(t, out, "--set verify_served=false")
 	}
 	require.Equal(t, before, s.KubernetesFiles())

@@ -49,7 +49,8 @@ func actionsPage() string {
 			describeAction(&page, name, spec, described)
 		}
 	}
-	page.WriteString("\n## Private steps\n\nThe built-in playbooks use these, and you rarely need them in your own. `certbook actions NAME` describes one.\n\n")
+	page.WriteString("\n## Private steps\n\nThe built-in playbooks use these, " +
+		"and you rarely need them in your own. `certbook actions NAME` describes one.\n\n")
 	fmt.Fprintf(&page, "`%s`\n", strings.Join(private.names, "`, `"))
 	return page.String()
 }

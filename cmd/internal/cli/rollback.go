@@ -77,7 +77,8 @@ func chooseRun(opt options) error {
 		return err
 	}
 	if run == nil {
-		return usageError{display.Errorf("which run? %s has none whose changes are still in place; use --run-dir for other runs", opt.runDir)}
+		return usageError{display.Errorf(
+			"which run? %s has none whose changes are still in place; use --run-dir for other runs", opt.runDir)}
 	}
 	command := commandLine("rollback", run.ID) + launch.RunDirFlag(opt.runDir)
 	return usageError{display.Errorf("which run? 'certbook runs' lists them\nnext: to roll back the last one: %s", command)}

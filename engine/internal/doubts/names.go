@@ -50,7 +50,8 @@ func (c Checker) Groups() {
 		}
 		for name, group := range c.Inventory.Groups {
 			if isTypo(name, usual) && len(group.Hosts) > 0 && !c.Ignores(group.Hosts[0].Pos) {
-				c.report(group.Hosts[0].Pos, display.Message("the built-in playbooks do not know the group %q; did you mean %q?", name, usual))
+				c.report(group.Hosts[0].Pos,
+					display.Message("the built-in playbooks do not know the group %q; did you mean %q?", name, usual))
 			}
 		}
 	}

@@ -37,7 +37,8 @@ func (d *Dialer) checkKeySource(name string) error {
 // keyRecorded is called when --accept-new records the key of an unknown host. No secrets are
 // sent to such a host in this run, as its address may have been changed in the inventory.
 func (d *Dialer) keyRecorded(name, key string) error {
-	d.Notice(display.Message("%s: recorded the key of a new host: %s; to verify it, run on the host: cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -", name, key))
+	d.Notice(display.Message("%s: recorded the key of a new host: %s; to verify it, run on the host: "+
+		"cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -", name, key))
 	d.Memory.newHosts.Store(name, true)
 	if d.needsSecrets(name) {
 		return errNewHost

@@ -44,7 +44,8 @@ func describePart(file, playbook string, book *schema.Playbook, whole, part *sch
 	case len(whole.Plays)+len(whole.Steps)+len(whole.Insert) == len(part.Steps)+len(part.Insert):
 		return ""
 	case len(part.Insert) > 0:
-		return display.Message("%s names steps of another playbook, so %s takes only its variables and its hooks", file, playbook)
+		return display.Message("%s names steps of another playbook, so %s takes only its variables and its hooks", file,
+			playbook)
 	case unfit != nil:
 		return display.Message("%s names steps of another playbook, so %s takes only its variables", file, playbook)
 	}

@@ -107,18 +107,21 @@ func (r *Restraints) hasOwnSteps() bool {
 // onStep returns the advice about a setting that keeps one step from meeting a need, or the zero value.
 func (r *Restraints) onStep(step schema.Step, need certs.Need) advice.Advice {
 	if step.Off != "" && !r.hasOwnSteps() {
-		return advice.Manual(display.Message("the step %s is disabled (%s), so no run fixes this; enable it, and repair again",
+		return advice.Manual(display.Message(
+			"the step %s is disabled (%s), so no run fixes this; enable it, and repair again",
 			step.ID.Value, step.OffPos))
 	}
 	hasShippedCondition := step.When != nil && IsShipped(step.When.Pos.Source)
 	if step.When != nil && !hasShippedCondition && !r.mayRun(step, need) {
-		return advice.Manual(display.Message("the condition of the step %s (%s) is false, so no run fixes this; change it, and repair again",
+		return advice.Manual(display.Message(
+			"the condition of the step %s (%s) is false, so no run fixes this; change it, and repair again",
 			step.ID.Value, step.When.Pos))
 	}
 	for _, v := range restrainingVariables {
 		argument := step.With[v.argument]
 		if argument.Node != nil && v.restrains(argument.Plain(), need) {
-			return advice.Manual(display.Message("the argument %s of the step %s (%s) prevents the fix; change it, and repair again",
+			return advice.Manual(display.Message(
+				"the argument %s of the step %s (%s) prevents the fix; change it, and repair again",
 				v.argument, step.ID.Value, argument.Pos()))
 		}
 		isPassed := argument.Node != nil && argument.Plain() == "${vars."+v.name+"}"
@@ -143,7 +146,8 @@ func (r *Restraints) onVariable(v restrainingVariable, host string) advice.Advic
 	value := strings.ReplaceAll(fmt.Sprint(r.plan.Hosts[host].Vars[v.name]), " ", ",") // A list needs commas.
 	setting := fmt.Sprintf("%s=%s (%s)", v.name, value, assigned[len(assigned)-1].Pos())
 	if v.name == "restart" {
-		return repair.After(display.Message("%s prevents the required restart; change it, or override it once", setting))
+		return repair.After(display.Message("%s prevents the required restart; change it, or override it once",
+			setting))
 	}
 	return repair.After(display.Message("%s prevents the required renewal; change it, or override it once", setting))
 }

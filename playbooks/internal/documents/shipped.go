@@ -26,7 +26,8 @@ func basedOn(book *schema.Playbook) string {
 func checkBasedOn(book *schema.Playbook) error {
 	var problems schema.Diagnostics
 	if name := book.BasedOn.Value; name != "" && !slices.Contains(playbooks.Names(), name) {
-		problems.Add(book.BasedOn.Pos, "based_on: no built-in playbook %q%s", name, schema.Suggest(name, playbooks.Names()))
+		problems.Add(book.BasedOn.Pos, "based_on: no built-in playbook %q%s", name,
+			schema.Suggest(name, playbooks.Names()))
 	}
 	return problems.Err()
 }

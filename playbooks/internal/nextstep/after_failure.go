@@ -96,7 +96,8 @@ func (a Adviser) ShareCheck(end Ending) {
 	end.Report.Route = found.Route()
 	for name, h := range end.Report.Hosts {
 		var causes, kept []engine.Finding
-		if i := slices.IndexFunc(found.Hosts, func(checked overview.HostCheck) bool { return checked.Host == name }); i >= 0 {
+		i := slices.IndexFunc(found.Hosts, func(checked overview.HostCheck) bool { return checked.Host == name })
+		if i >= 0 {
 			causes = found.Hosts[i].Findings
 		}
 		for _, f := range h.Findings {
@@ -112,14 +113,15 @@ func (a Adviser) ShareCheck(end Ending) {
 	}
 }
 
-// completeHosts reports each problem of a run on all hosts on which the check has found it. A resumed run has not looked
-// at the hosts that were finished before.
+// completeHosts reports each problem of a run on all hosts on which the check has found it. A resumed run has not
+// looked at the hosts that were finished before.
 func completeHosts(run, check *engine.Report) {
 	for _, problem := range report.Problems(run) {
 		isSame := func(f engine.Finding) bool { return f.What == problem.What }
 		for name, h := range run.Hosts {
 			checked := check.Hosts[name]
-			if checked != nil && slices.ContainsFunc(checked.Findings, isSame) && !slices.ContainsFunc(h.Findings, isSame) {
+			if checked != nil && slices.ContainsFunc(checked.Findings, isSame) &&
+				!slices.ContainsFunc(h.Findings, isSame) {
 				h.Findings = append(slices.Clip(h.Findings), problem.Finding)
 			}
 		}

@@ -38,7 +38,8 @@ func (a Adviser) MissedCleanupError(missed []history.MissedCleanup) error {
 	lines = append(lines, display.Message("no new run begins until the cleanup is done; nothing was changed"))
 	stopped := status.Stopped{Operation: missed[0].Operation}
 	byHand := display.Message("or do the cleanup by hand, and repeat this command with --break-lock")
-	return fmt.Errorf("%w\nnext: %s\nnext: %s", CleanupError(strings.Join(lines, "\n")), stopped.Ways(a.Scope())[0], byHand)
+	return fmt.Errorf("%w\nnext: %s\nnext: %s", CleanupError(strings.Join(lines, "\n")), stopped.Ways(a.Scope())[0],
+		byHand)
 }
 
 // CleanupError is the cause in an error of [Adviser.MissedCleanupError], without the advice.

@@ -49,7 +49,8 @@ func (c *ClusterInfos) Findings(ctx context.Context, p engine.Probe, l kube.Layo
 	config, err := read()
 	if err != nil {
 		what := display.Message("the ConfigMap kube-public/cluster-info was not checked: %s", trust.Clip(err.Error()))
-		return []engine.Finding{{Code: codes.PartiallyExamined, What: what, Cure: display.Message("fix that, and check again")}}
+		cure := display.Message("fix that, and check again")
+		return []engine.Finding{{Code: codes.PartiallyExamined, What: what, Cure: cure}}
 	}
 	return trust.JudgeClusterInfo(config, l, found, now)
 }

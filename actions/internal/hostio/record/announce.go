@@ -39,7 +39,8 @@ func Inherit(ctx context.Context, h engine.Host, dir string, names ...string) {
 		}
 		if err != nil {
 			engine.Warn(ctx,
-				display.Message("%s has lost the mode, the owner or the ACL of its old version %s: %v", name, saved, err))
+				display.Message("%s has lost the mode, the owner or the ACL of its old version %s: %v",
+					name, saved, err))
 		}
 	}
 }

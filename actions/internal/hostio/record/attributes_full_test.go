@@ -77,7 +77,8 @@ func TestANewFileInheritsItsACL(t *testing.T) {
 
 func TestAFetchedFileKeepsItsAttributes(t *testing.T) {
 	for _, name := range []string{"key", "plain"} {
-		for _, meanwhile := range []string{"true", "rm tls/" + name, "setfacl -m u:6543:r tls/" + name + "; : >tls/" + name} {
+		for _, meanwhile := range []string{"true", "rm tls/" + name,
+			"setfacl -m u:6543:r tls/" + name + "; : >tls/" + name} {
 			s := siteWithAttributes(t)
 			s.shell("chown 1234:50 tls/*")
 			before := s.attributes()
@@ -87,7 +88,8 @@ func TestAFetchedFileKeepsItsAttributes(t *testing.T) {
 
 			require.NoError(t, c.Write(step, s.at("/srv/tls/"+name), []byte("new"), 0o600, false))
 			s.shell(meanwhile)
-			_, err := c.Undo(t.Context(), record.Origin{}, record.Selection{Runs: []string{"run"}, Host: "m1", Force: true})
+			_, err := c.Undo(t.Context(), record.Origin{},
+				record.Selection{Runs: []string{"run"}, Host: "m1", Force: true})
 			require.NoError(t, err)
 			require.Equal(t, before, s.attributes(), meanwhile)
 		}
@@ -110,7 +112,8 @@ func TestARollbackInAHomeNeverWidensAccess(t *testing.T) {
 			s.shell(file + "chmod 755 ../usr; chown -R 1:1 ../usr/sbin; " + c.prepare)
 			w := engine.Workspace{Run: "run", Step: "copy"}
 			a := files.CopyFileSpec("").New(w).(*files.CopyFile)
-			a.From, a.To, a.Src, a.Dest, a.Users, a.Mode = "host", "host", "/srv/src", "config", []string{"daemon"}, mode
+			a.From, a.To, a.Src, a.Dest = "host", "host", "/srv/src", "config"
+			a.Users, a.Mode = []string{"daemon"}, mode
 			s.apply(w, a)
 			s.has("/usr/sbin/config", "new")
 

@@ -108,7 +108,8 @@ func (c Controller) locate(run, listed string) string {
 	return listed
 }
 
-// Write replaces a file of the controller with one that has the same attributes, creates its directory, and records both.
+// Write replaces a file of the controller with one that has the same attributes, creates its directory, and records
+// both.
 func (c Controller) Write(by Origin, name string, data []byte, mode fs.FileMode, isSecret bool) error {
 	controllerLock.Lock()
 	defer controllerLock.Unlock()

@@ -31,7 +31,10 @@ type OldCopy struct {
 // Removal returns the change that removes the copy.
 func (o OldCopy) Removal() engine.Change {
 	why := display.Message("beyond the retention limits")
-	return engine.Change{Subject: o.Path + " on the controller", Object: "old backup", From: "kept", To: "removed", Why: why}
+	return engine.Change{
+		Subject: o.Path + " on the controller", Object: "old backup",
+		From: "kept", To: "removed", Why: why,
+	}
 }
 
 // OldCopies returns the copies that are beyond the limits, which apply to each file by itself. As on a host, the

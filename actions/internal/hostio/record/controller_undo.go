@@ -33,7 +33,9 @@ type PendingFile struct {
 }
 
 // Pending returns the paths that Undo would change, and a finding for each conflict. A damaged copy is an error.
-func (c Controller) Pending(ctx context.Context, s Selection) (files []PendingFile, conflicts []engine.Finding, err error) {
+func (c Controller) Pending(
+	ctx context.Context, s Selection,
+) (files []PendingFile, conflicts []engine.Finding, err error) {
 	controllerLock.Lock()
 	defer controllerLock.Unlock()
 	undos, conflicts, err := c.plan(ctx, s)

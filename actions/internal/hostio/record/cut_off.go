@@ -42,7 +42,8 @@ func Unwatched(
 		if len(names) > 0 {
 			findings = append(findings, engine.Finding{
 				What: display.Message(
-					"step %s was cut off, so nobody knows whether it has changed these files, and they stay as they are: %s",
+					"step %s was cut off, so nobody knows whether it has changed these files, "+
+						"and they stay as they are: %s",
 					backup.Command, Names(names)),
 				Cure: display.Message("compare them with the backup in %s", backup.Copy) + "; " +
 					display.Message("with --force, a rollback restores them, and keeps copies"),

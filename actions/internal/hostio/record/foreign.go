@@ -115,12 +115,14 @@ func Overwrites(histories []History, dir string) (warnings []string) {
 			Names(forced), dir))
 	}
 	if len(sinceKill) > 0 {
-		warnings = append(warnings, display.Message("the rollback undoes what has changed since a killed command began, "+
-			"whoever has changed it: %s; it keeps the versions that it replaces below %s", Names(sinceKill), dir))
+		warnings = append(warnings,
+			display.Message("the rollback undoes what has changed since a killed command began, "+
+				"whoever has changed it: %s; it keeps the versions that it replaces below %s", Names(sinceKill), dir))
 	}
 	for _, step := range slices.Sorted(maps.Keys(byCommand)) {
 		warnings = append(warnings, display.Message(
-			"the rollback undoes what has changed while step %s ran: %s; it keeps the versions that it replaces below %s",
+			"the rollback undoes what has changed while step %s ran: %s; "+
+				"it keeps the versions that it replaces below %s",
 			step, Names(byCommand[step]), dir))
 	}
 	return warnings

@@ -68,7 +68,8 @@ func Histories(ctx context.Context, p engine.Probe, changes []Change) ([]History
 		}
 		history := &histories[indexOf[entry.Path]]
 		old := saved[c.Copy()].Entry
-		history.Changes = append(history.Changes, c.completedFrom(old).closedToOtherGroup(ctx, asUser, old, entry.Entry))
+		history.Changes = append(history.Changes,
+			c.completedFrom(old).closedToOtherGroup(ctx, asUser, old, entry.Entry))
 	}
 	for i := range histories {
 		histories[i].decide()

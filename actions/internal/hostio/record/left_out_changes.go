@@ -65,8 +65,9 @@ func Unrestorable(ctx context.Context, p engine.Probe, steps string) (findings [
 		}
 		if len(names) > 0 {
 			findings = append(findings, engine.Finding{
-				What: display.Message("these files have changed since step %s began, and the rollback cannot restore them, "+
-					"because the backup leaves them out: %s", note.Command, Names(names)),
+				What: display.Message(
+					"these files have changed since step %s began, and the rollback cannot restore them, "+
+						"because the backup leaves them out: %s", note.Command, Names(names)),
 				Cure: display.Message("put them back as they were, from a backup of your own if necessary"),
 			})
 		}

@@ -132,7 +132,8 @@ func findRenewals(
 	copies, err := record.ReadFiles(ctx, p, slices.Sorted(maps.Keys(runOf)))
 	renewals := map[string]bool{}
 	for name, old := range copies {
-		if bytes.Contains(old.Data, []byte("BEGIN CERTIFICATE")) || bytes.Contains(old.Data, []byte("client-certificate")) {
+		if bytes.Contains(old.Data, []byte("BEGIN CERTIFICATE")) ||
+			bytes.Contains(old.Data, []byte("client-certificate")) {
 			renewals[runOf[name]] = true
 		}
 	}

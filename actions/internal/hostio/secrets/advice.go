@@ -36,7 +36,8 @@ func (c Copy) cure() string {
 	}
 	// Before 1.20, 'kubectl patch' takes a patch only as an argument. 'kubectl edit' sends the same request,
 	// and then prints the whole Secret.
-	command := fmt.Sprintf(`(%s && printf "%s" %s | KUBE_EDITOR="sed -r -i -f -" %s edit secret %s -o json >/dev/null && echo updated)`,
+	command := fmt.Sprintf(
+		`(%s && printf "%s" %s | KUBE_EDITOR="sed -r -i -f -" %s edit secret %s -o json >/dev/null && echo updated)`,
 		strings.Join(steps, " && "), setField, strings.Join(arguments, " "), kubectl, c.secret.Name)
 	return display.Message("if the Secret is meant to have these permissions, run this once, as root on a master with a renewed %s: '%s'; then restart the pods that use it",
 		c.original.Name, command)

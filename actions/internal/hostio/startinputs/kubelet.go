@@ -99,7 +99,8 @@ func (p *process) examineLostFlags(loaded loadedUnit) {
 	if len(vital) > 0 {
 		p.refuse(display.Message("it runs with %s, which its unit and environment files no longer set",
 			display.Names(vital, 0)),
-			display.Message("put back the drop-in 10-kubeadm.conf or /var/lib/kubelet/kubeadm-flags.env; 'ps -fww -C kubelet' shows the old flags"))
+			display.Message("put back the drop-in 10-kubeadm.conf or /var/lib/kubelet/kubeadm-flags.env; "+
+				"'ps -fww -C kubelet' shows the old flags"))
 	}
 	if len(lost) > 0 && !p.hasNewInput {
 		p.hasNewInput = true

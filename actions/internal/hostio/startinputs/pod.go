@@ -188,6 +188,7 @@ func (h *host) missingResolvConf(ctx context.Context, file string) []obstacle {
 	return []obstacle{{
 		display.Message("%s (resolvConf) is missing, and without it the kubelet cannot create containers",
 			display.Line(file)),
-		display.Message("put that file back, or set resolvConf in the kubelet's configuration to one that exists and run 'systemctl restart kubelet'"),
+		display.Message("put that file back, or set resolvConf in the kubelet's configuration to one that exists and " +
+			"run 'systemctl restart kubelet'"),
 	}}
 }

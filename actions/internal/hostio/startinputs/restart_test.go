@@ -239,7 +239,8 @@ func TestPodNeedsAKubelet(t *testing.T) {
 
 // TestBalancerJudgesItsConfig has the settings of Debian's unit for haproxy.
 func TestBalancerJudgesItsConfig(t *testing.T) {
-	const unit = "BindReadOnlyPaths=/dev/log:/var/lib/haproxy/dev/log\nEnvironment=CONFIG=@/a.cfg\nExecStart=@/bin/haproxy -Ws -f $CONFIG\n"
+	const unit = "BindReadOnlyPaths=/dev/log:/var/lib/haproxy/dev/log\nEnvironment=CONFIG=@/a.cfg\n" +
+		"ExecStart=@/bin/haproxy -Ws -f $CONFIG\n"
 	s := newSite(t)
 	s.put("properties", "Id=haproxy.service\nFragmentPath=@/haproxy.service\n")
 	s.put("haproxy.service", unit)

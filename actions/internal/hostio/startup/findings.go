@@ -54,7 +54,8 @@ func (c Component) finding() engine.Finding {
 	}
 	if c.HasDamagedData {
 		f.What = display.Message("etcd does not start, because its database is damaged; its log says: %s", quoted(c.Log))
-		f.Cure = display.Message("etcd's database is damaged, and no certificate fixes that; if the other masters work, remove this member " +
+		f.Cure = display.Message("etcd's database is damaged, and no certificate fixes that; " +
+			"if the other masters work, remove this member " +
 			"('etcdctl member remove ID'), run 'kubeadm reset' here, and join this master again; otherwise restore a snapshot ('etcdutl snapshot restore')")
 	}
 	return f

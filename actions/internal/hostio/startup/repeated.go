@@ -30,8 +30,9 @@ var (
 	podFails = lazy.Regexp(`Error syncing pod|MountVolume`)
 
 	// isNoCause matches a pause of the kubelet, and the errors of an API server about its clients and extensions.
-	isNoCause = lazy.Regexp(`(?i)CrashLoopBackOff|Unable to authenticate|webhook|OpenAPI|APIService|available_controller|` +
-		`unable to handle the request|ServiceUnavailable|not yet|initializing`)
+	isNoCause = lazy.Regexp(
+		`(?i)CrashLoopBackOff|Unable to authenticate|webhook|OpenAPI|APIService|available_controller|` +
+			`unable to handle the request|ServiceUnavailable|not yet|initializing`)
 
 	number = lazy.Regexp(`[0-9a-f]*[0-9][0-9a-f]*(?:ms|s)?`)
 )

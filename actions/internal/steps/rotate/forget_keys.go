@@ -57,7 +57,8 @@ func (a *forgetKeys) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 	cost := engine.Cost{Takes: ca.WriteTakes}
 	for _, file := range files {
 		why := display.Message("no longer needed after the rotation")
-		res.Changes = append(res.Changes, engine.Change{Subject: file, From: "kept", To: "removed", Why: why, Cost: cost})
+		res.Changes = append(res.Changes,
+			engine.Change{Subject: file, From: "kept", To: "removed", Why: why, Cost: cost})
 	}
 	if len(files) > 0 {
 		return res, nil

@@ -64,7 +64,8 @@ func (a *requireNodes) Check(ctx context.Context, p engine.Probe) (res engine.Re
 	unexcused := slices.DeleteFunc(slices.Clone(left.workers), func(name string) bool { return slices.Contains(a.LeaveOut, name) })
 	if len(unexcused) > 0 {
 		return res, display.Errorf("these nodes are offline, have failed, or are not in the group workers: %s; "+
-			"fix that, or go on without them: --set 'leave_out=[%s]'", display.Names(unexcused, node.MaxNamed), strings.Join(left.workers, ","))
+			"fix that, or go on without them: --set 'leave_out=[%s]'",
+			display.Names(unexcused, node.MaxNamed), strings.Join(left.workers, ","))
 	}
 	if len(left.workers) > 0 {
 		res.Findings = []engine.Finding{engine.NewFinding(

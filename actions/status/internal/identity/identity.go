@@ -92,7 +92,9 @@ func Find(records []Evidence, e Evidence) int {
 }
 
 func (e Evidence) hadOtherName() bool {
-	return slices.ContainsFunc(e.Former, func(s Source) bool { return s.Name != "" && !EndsInHash(s.Name) && s.Name != e.Name })
+	return slices.ContainsFunc(e.Former, func(s Source) bool {
+		return s.Name != "" && !EndsInHash(s.Name) && s.Name != e.Name
+	})
 }
 
 // answersTo reports whether the cluster was reached through a source. That lacks the name if its inventory cannot be read.
