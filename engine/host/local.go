@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -134,18 +135,21 @@ func (l *local) run(ctx context.Context, p process) (int, error) {
 	if p.isolated {
 		start = func() error { return withOwnKeys(cmd.Start) }
 	}
-	if p.feed == nil {
-		if err = start(); err == nil {
-			err = cmd.Wait()
+	var w io.WriteCloser
+	if p.feed != nil {
+		if w, err = cmd.StdinPipe(); err != nil {
+			return -1, err
 		}
-		return exitStatus(ctx, cmd, err)
-	}
-	w, err := cmd.StdinPipe()
-	if err != nil {
-		return -1, err
 	}
 	if err := start(); err != nil {
 		return exitStatus(ctx, cmd, err)
+	}
+	if p.endsWithCertbook {
+		release := endWithCertbook(p.mark, cmd.Process.Pid)
+		defer release()
+	}
+	if p.feed == nil {
+		return exitStatus(ctx, cmd, cmd.Wait())
 	}
 	done, fed := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -181,6 +185,8 @@ func exitStatus(ctx context.Context, cmd *exec.Cmd, err error) (int, error) {
 	switch {
 	case err == nil:
 		return 0, nil
+	case errors.Is(err, exec.ErrWaitDelay):
+		return 0, nil // The program has succeeded in time, and a child has kept the output open.
 	case ctx.Err() != nil:
 		if cmd.Process != nil {
 			// The remaining processes of the group have ignored the first signal.
@@ -193,8 +199,6 @@ func exitStatus(ctx context.Context, cmd *exec.Cmd, err error) (int, error) {
 			return 128 + int(st.Signal()), nil
 		}
 		return exit.ExitCode(), nil
-	case errors.Is(err, exec.ErrWaitDelay):
-		return cmd.ProcessState.ExitCode(), nil // A child has kept the output open.
 	case errors.Is(err, fs.ErrNotExist):
 		fmt.Fprintf(cmd.Stderr, "%s: command not found\n", cmd.Args[0])
 		return 127, nil

@@ -92,7 +92,7 @@ func (h *Host) withCommandTimeout(ctx context.Context) (_ context.Context, stop 
 	if h.timeout <= 0 || isOverridden {
 		return ctx, func() {}
 	}
-	return context.WithTimeoutCause(ctx, h.timeout, fmt.Errorf("still running after %v", h.timeout))
+	return context.WithTimeoutCause(ctx, h.timeout, fmt.Errorf("still running after %v (command_timeout)", h.timeout))
 }
 
 // shellLine returns the line with which a persistent shell runs a program. A script of this package needs no
@@ -147,6 +147,7 @@ func (h *Host) inSession(ctx context.Context, argv, env []string, stdin input, s
 		p.argv, p.env = argv, env
 		if h.actAs == "" {
 			p.mark = rand.Text()
+			p.endsWithCertbook = stdin.mayLeaveProcess
 		}
 		return h.transport.run(ctx, p)
 	}

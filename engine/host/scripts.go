@@ -16,6 +16,7 @@ var (
 	rootScript     = script.Read(scripts, "root.sh")
 	wrapScript     = script.Read(scripts, "wrap.sh")
 	endScript      = script.Read(scripts, "end-local.sh")
+	orphansScript  = script.Read(scripts, "orphans.sh")
 	shellScript    = script.Read(scripts, "shell.sh")
 	redirectScript = script.Read(scripts, "redirect.sh")
 	userScript     = script.Read(scripts, "user.sh")
