@@ -69,7 +69,7 @@ A rollback cannot undo a command, and the run then needs manual attention, unles
 step has undo or harmless.
 
 A process that the command starts in the background keeps running. Redirect its
-output, or the step waits some seconds and then closes that output.
+output, or the step closes that after some seconds, which can end the process.
 
 In the sandbox, the command is confined to the files of its simulated node. Where
 the kernel does not allow that, the plan says that it acts on this machine.

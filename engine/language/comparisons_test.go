@@ -53,6 +53,7 @@ func TestOtherComparisonsKeepTheirMeaning(t *testing.T) {
 		`"a" in fromJSON('{"a": 1}')`, `1 not in fromJSON('[]')`, `fromJSON('200') in 200..299`,
 		`vars.own > steps.x.have`, `1 < steps.x.count < vars.n`, `[1, "a"][0] != vars.own`, `host.name in hosts`,
 		`count(values(hosts), .name == host.name) == 1`, `duration("1d") > duration("2h")`,
+		`sortBy(["30d", "5d"], duration(#))[0] == "5d"`,
 	} {
 		got, err := compiled(t, text).EvalBool(values())
 		require.NoError(t, err)

@@ -98,7 +98,8 @@ func CheckDirectory(ctx context.Context, p engine.Probe, argument, dir string) (
 	case !found.isDirectory:
 		err = notDirectory(argument, found.path)
 	case !found.isWritable:
-		err = display.Errorf("%s: the directory %s is not writable; check its owner, and whether it is mounted read-only", argument, found.path)
+		err = display.Errorf("%s: the directory %s is not writable; "+
+			"check its owner, its attributes (lsattr -d), and whether it is mounted read-only", argument, found.path)
 	}
 	return found.missing == "", refusal.Of(err, dir+"/")
 }
