@@ -95,13 +95,19 @@ func (a *RestoreDir) Rehearse(ctx context.Context, p engine.Probe) error {
 	if err != nil {
 		return err
 	}
+	isMadeAnew := map[string]bool{}
+	for _, r := range replacements {
+		isMadeAnew[r.Name] = r.Now.Kind != r.Want.Kind
+	}
 	var files []string
 	for _, r := range replacements {
-		if r.Now.Kind != record.Link && r.Now.Content != r.Want.Content { // A link is replaced, and not its target.
+		isLink := r.Now.Kind == record.Link // A link is replaced, and not its target.
+		isWritten := isMadeAnew[r.Name] || r.Now.Content != r.Want.Content
+		if isWritten && !isLink && !isMadeAnew[path.Dir(r.Name)] {
 			files = append(files, r.Name)
 		}
 	}
-	return lookup.CheckReplaceable(ctx, p, files)
+	return lookup.CheckWritable(ctx, p, "dest", files)
 }
 
 // compare returns what has to be replaced, and the same as the result of Check.

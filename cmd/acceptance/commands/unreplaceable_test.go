@@ -28,6 +28,7 @@ func TestPlanFailsForAFileThatCannotBeReplaced(t *testing.T) {
 		"none":        {"true", ""},
 		"immutable":   {"chattr +i srv/file", "srv/file: immutable by chattr"},
 		"append-only": {"chattr +a srv", "srv: immutable by chattr"},
+		"read-only":   {"mount --bind -o ro srv srv", "srv is not writable"},
 		"mounted":     {"mount --bind srv/file srv/file", "srv/file: it is a mount point"},
 	} {
 		for name, step := range steps {
@@ -35,6 +36,7 @@ func TestPlanFailsForAFileThatCannotBeReplaced(t *testing.T) {
 				root, runs := t.TempDir(), t.TempDir()
 				clitest.MountTmpfs(t, root, "size=1m")
 				t.Cleanup(func() { _ = syscall.Unmount(root+"/srv/file", 0) })
+				t.Cleanup(func() { _ = syscall.Unmount(root+"/srv", 0) })
 				const files = "mkdir srv backup; echo old >srv/file; echo new >backup/file; ln -s srv/file link; "
 				prepare := exec.Command("sh", "-ec", files+c.command)
 				prepare.Dir = root

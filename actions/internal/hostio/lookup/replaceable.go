@@ -2,6 +2,7 @@ package lookup
 
 import (
 	"context"
+	"path"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 )
 
 // CheckChanges is CheckReplaceable for the files of some changes, on the host and on the controller.
+// On the controller it also checks their directories, which the actions only do on the host.
 func CheckChanges(ctx context.Context, p engine.Probe, changes []engine.Change) error {
 	var onHost, onController []string
 	for _, change := range changes {
@@ -30,7 +32,25 @@ func CheckChanges(ctx context.Context, p engine.Probe, changes []engine.Change) 
 		return err
 	}
 	defer local.Close()
-	return CheckReplaceable(ctx, local, onController)
+	return CheckWritable(ctx, local, "controller", onController)
+}
+
+// CheckWritable is CheckReplaceable for some files, and CheckDirectory for their directories.
+func CheckWritable(ctx context.Context, p engine.Probe, argument string, files []string) error {
+	if err := CheckReplaceable(ctx, p, files); err != nil {
+		return err
+	}
+	var dirs []string
+	for _, file := range files {
+		dirs = append(dirs, path.Dir(file))
+	}
+	slices.Sort(dirs)
+	for _, dir := range slices.Compact(dirs) {
+		if _, err := CheckDirectory(ctx, p, argument, dir); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // CheckReplaceable returns a refusal if even root cannot replace some of the files. Hardening guides recommend
