@@ -84,7 +84,7 @@ func (c *site) refused(t *testing.T, texts []string, flags ...string) {
 	t.Helper()
 	code, stdout, stderr := c.run(t, flags...)
 	require.Equal(t, 1, code)
-	require.Contains(t, stdout, "m1: failed, nothing was changed\n")
+	require.Contains(t, stdout, "failed, nothing was changed\nm1: cannot be reached\n")
 	last := regexp.MustCompile(`(?m)^certbook: m1: .*\nnext: .*\n\z`).FindString(stderr)
 	require.NotEmpty(t, last)
 	require.Equal(t, 1, strings.Count(last, "m1: "), "the host is named once: %s", last)
