@@ -239,7 +239,8 @@ type timeoutError struct {
 
 func (e *timeoutError) Error() string {
 	text := fmt.Sprintf("timed out after %s: %v", e.after, e.err)
-	return strings.TrimSuffix(text, ": "+context.DeadlineExceeded.Error())
+	jargon := ": " + context.DeadlineExceeded.Error()
+	return strings.TrimSuffix(strings.Replace(text, jargon+";", ";", 1), jargon)
 }
 
 func (e *timeoutError) Unwrap() error { return e.err }

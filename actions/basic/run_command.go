@@ -203,10 +203,15 @@ func (a *RunCommand) withLeftover(ctx context.Context, p engine.Probe, failure e
 		return failure
 	}
 	files, err := p.ReadFiles(ctx, a.Creates)
-	if err != nil || len(files) == 0 {
+	if err != nil { // The step has timed out or was cancelled, or the host is gone.
+		return display.Errorf("%w; if it has left %s, remove that before a new run, which would skip the command",
+			failure, a.Creates)
+	}
+	if len(files) == 0 {
 		return failure
 	}
-	return display.Errorf("%w; it has left %s, and while that exists, a new run skips the command", failure, a.Creates)
+	return display.Errorf("%w; it has left %s; remove that before a new run, which would skip the command",
+		failure, a.Creates)
 }
 
 // IgnoreLeftovers makes the command run even if the path in Creates exists.

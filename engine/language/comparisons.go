@@ -67,8 +67,7 @@ func mayHaveDuration(operand ast.Node) bool {
 	case *ast.NilNode, *ast.BoolNode, *ast.IntegerNode, *ast.FloatNode:
 		return false
 	case *ast.StringNode:
-		_, ok := asDuration(n.Value)
-		return ok
+		return startsWithDigit(n.Value)
 	case *ast.ArrayNode:
 		return slices.ContainsFunc(n.Nodes, mayHaveDuration)
 	case *ast.BinaryNode:
@@ -106,6 +105,11 @@ func (c comparer) compare(arguments ...any) (any, error) {
 		return nil, display.Errorf("it compares %s with %s; convert one of them with string(), int() or float()",
 			typeName(left), typeName(others[0]))
 	}
+	isOrdering := operator != "==" && operator != "!="
+	if isOrdering && (isMistypedDuration(left, right) || isMistypedDuration(right, left)) {
+		return nil, display.Errorf(
+			"it compares a duration with a text that is none; write durations like 5d, 12h or 30m")
+	}
 	length, isDuration := asDuration(left)
 	return slices.ContainsFunc(others, func(other any) bool {
 		if otherLength, ok := asDuration(other); ok && isDuration {
@@ -118,11 +122,22 @@ func (c comparer) compare(arguments ...any) (any, error) {
 // asDuration returns the length of a text such as "30d".
 func asDuration(value any) (_ schema.Duration, ok bool) {
 	text, _ := value.(string)
-	if startsWithDigit := text != "" && text[0] >= '0' && text[0] <= '9'; !startsWithDigit {
+	if !startsWithDigit(text) {
 		return 0, false
 	}
 	length, err := schema.ParseDuration(text)
 	return length, err == nil
+}
+
+func startsWithDigit(text string) bool { return text != "" && text[0] >= '0' && text[0] <= '9' }
+
+// isMistypedDuration reports whether a value is a text such as "5 days", and is compared with a duration.
+// The duration "0" has no unit, so it may be meant as any other text.
+func isMistypedDuration(value, other any) bool {
+	text, _ := value.(string)
+	_, isDuration := asDuration(text)
+	_, otherIsDuration := asDuration(other)
+	return otherIsDuration && other != "0" && startsWithDigit(text) && !isDuration
 }
 
 // typeName returns what documents call the type of a value that is not nil. All numbers have the same.

@@ -26,6 +26,17 @@ func TestDurationsAreComparedByLength(t *testing.T) {
 	}
 }
 
+func TestMistypedDurationHasNoOrder(t *testing.T) {
+	env := values()
+	env["vars"].(map[string]any)["own"] = "30d"
+	for _, typo := range []string{"5 days", "5days", "5"} {
+		for _, form := range []string{"vars.own > %q", "%q <= vars.own"} {
+			_, err := compiled(t, fmt.Sprintf(form, typo)).EvalBool(env)
+			require.ErrorContains(t, err, "write durations like 5d")
+		}
+	}
+}
+
 func TestJSONIsOnlyComparedWithItsOwnType(t *testing.T) {
 	oneOfEachType := []string{`3`, `"3"`, `true`, `[3]`, `{"a": 3}`}
 	for _, form := range []string{
@@ -53,7 +64,7 @@ func TestOtherComparisonsKeepTheirMeaning(t *testing.T) {
 		`"a" in fromJSON('{"a": 1}')`, `1 not in fromJSON('[]')`, `fromJSON('200') in 200..299`,
 		`vars.own > steps.x.have`, `1 < steps.x.count < vars.n`, `[1, "a"][0] != vars.own`, `host.name in hosts`,
 		`count(values(hosts), .name == host.name) == 1`, `duration("1d") > duration("2h")`,
-		`sortBy(["30d", "5d"], duration(#))[0] == "5d"`,
+		`sortBy(["30d", "5d"], duration(#))[0] == "5d"`, `"0" < "1.2"`, `"1d" != "1a"`, `"30d" > ""`,
 	} {
 		got, err := compiled(t, text).EvalBool(values())
 		require.NoError(t, err)
