@@ -268,7 +268,7 @@ func (r *recorder) Outlook() (later []Action, hosts []string) {
 	}
 	for i := present + 1; i < len(s.play.Steps); i++ {
 		for _, step := range s.play.Steps[i].itemsFor(s.h.name) {
-			if step.Off != "" || step.Warns || step.bound(s.h.name).when != nil {
+			if step.Off != "" || step.Warns || !s.impliesConditionOf(step) {
 				continue
 			}
 			next := &stepRun{execution: s.execution, play: s.play, step: step, h: s.h}
@@ -278,6 +278,12 @@ func (r *recorder) Outlook() (later []Action, hosts []string) {
 		}
 	}
 	return later, hosts
+}
+
+// impliesConditionOf reports whether a later step has no condition, or the same unchanging one as this step.
+func (s *stepRun) impliesConditionOf(later *PlannedStep) bool {
+	own, other := s.step.bound(s.h.name).when, later.bound(s.h.name).when
+	return other == nil || own != nil && other.Static() && other.Text == own.Text
 }
 
 // Outlook implements forecaster.

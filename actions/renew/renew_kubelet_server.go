@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"certbook/actions/internal/hostio/examine"
@@ -170,7 +171,7 @@ func (a *RenewKubeletServer) Check(ctx context.Context, p engine.Probe) (engine.
 	}
 	change := engine.Change{Subject: catalog.KubeletServer, Path: pair.found.Path}
 	if a.OnlyRemove {
-		return a.checkRemoval(pair, change), nil
+		return a.checkRemoval(p, pair, change), nil
 	}
 	isRegenerated := a.applied && pair.isServed() // The step is then done, even if the new certificate is due as well.
 	switch problem := pair.problem(); {
@@ -195,9 +196,11 @@ func (a *RenewKubeletServer) Check(ctx context.Context, p engine.Probe) (engine.
 }
 
 // checkRemoval is Check for a step with only_remove.
-func (a *RenewKubeletServer) checkRemoval(pair *ownPair, change engine.Change) engine.Result {
+func (a *RenewKubeletServer) checkRemoval(p engine.Probe, pair *ownPair, change engine.Change) engine.Result {
 	change.To = display.Message("made again by the kubelet at its next start")
 	switch {
+	case pair.found.Fault == kube.OtherSubject && pair.isServed() && isRegeneratedLater(p):
+		return engine.Result{} // The kubelet starts with this pair, and the later step can be rolled back.
 	case pair.damage != "":
 		change.From = pair.damage
 		return engine.Result{Changes: []engine.Change{change}}
@@ -205,6 +208,21 @@ func (a *RenewKubeletServer) checkRemoval(pair *ownPair, change engine.Change) e
 		return engine.Result{Done: []engine.Change{change}}
 	}
 	return engine.Result{}
+}
+
+// isRegeneratedLater reports whether a later step of the play is sure to have the kubelet regenerate its pair.
+func isRegeneratedLater(p engine.Probe) bool {
+	run, isInRun := p.(interface {
+		Outlook() (later []engine.Action, hosts []string)
+	})
+	if !isInRun {
+		return false
+	}
+	later, _ := run.Outlook()
+	return slices.ContainsFunc(later, func(action engine.Action) bool {
+		step, ok := action.(*RenewKubeletServer)
+		return ok && !step.OnlyRemove
+	})
 }
 
 // Apply implements engine.Applier.
@@ -220,6 +238,8 @@ func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 	}
 	if a.OnlyRemove {
 		a.applied, a.removed = true, files
+		engine.Warn(ctx, display.Message("a rollback does not restore %s and its key; the old files are kept below %s",
+			pair.found.Path, a.files.Dir))
 		return a.files.Discard(ctx, h, files...)
 	}
 	if len(files) > 0 {

@@ -285,6 +285,9 @@ func TestTrapKubeletServing(t *testing.T) {
 	})
 	t.Run("the gates stay", func(t *testing.T) {
 		m := clitest.Local(t, fresh.Copy(t))
+		const stoppedKubelet = "#!/bin/sh\nprintf 'LoadState=loaded\\nActiveState=inactive\\nMainPID=0\\n'\n"
+		require.NoError(t, os.WriteFile(m.Tree.Path("/usr/local/bin/systemctl"), []byte(stoppedKubelet), 0o755))
+		require.NoError(t, os.WriteFile(m.Tree.Path("/usr/local/bin/ctr"), []byte("#!/bin/sh\n"), 0o755))
 		_, out, stderr := clitest.Certbook(t, append([]string{"plan", "renew", "-o", "json"}, m.Flags...)...)
 		var plan report.Document
 		require.NoError(t, json.Unmarshal([]byte(out), &plan), stderr)
