@@ -156,7 +156,13 @@ func (c Cluster) reachHosts(g goal, command advice.Advice) string {
 			masters++
 		}
 	}
-	if len(names) == 0 || len(names) == len(c.Hosts) {
+	noHostAnswers := len(names) == len(c.Hosts)
+	for _, name := range c.visit.unreachable { // A check leaves out the workers that it cannot reach.
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 || noHostAnswers {
 		return ""
 	}
 	start := display.Message("start %s, which cannot be reached", display.Names(names, most))

@@ -43,7 +43,7 @@ groups: {masters: {hosts: [m1]}, workers: {hosts: [down, up]}}
 	require.Equal(t, before, files())
 
 	said = s.Exits(t, 5, append(run, "--unattended")...)
-	require.Contains(t, said, "cannot reach down: ")
+	require.Contains(t, said, "next: start down, which cannot be reached\nnext: then finish the run: certbook resume")
 	require.NotContains(t, said, "etcd's quorum")
 	after := files()
 	require.NotEqual(t, before[0], after[0])
