@@ -97,7 +97,10 @@ func (a *WaitFor) Rehearse(ctx context.Context, p engine.Probe) error {
 func (a *WaitFor) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	if len(a.Argv) > 0 {
 		if !a.succeeded {
-			res.Changes = []engine.Change{{Subject: engine.Command{Argv: a.Argv}.Line(), To: "successful", Why: "a plan does not run it"}}
+			res.Changes = []engine.Change{{
+				Subject: engine.Command{Argv: a.Argv}.Line(),
+				From:    "not tried", To: "successful", Why: "a plan does not run it",
+			}}
 		}
 		return res, nil
 	}
