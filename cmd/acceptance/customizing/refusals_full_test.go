@@ -46,9 +46,10 @@ func TestMistakesAfterARenewalAreRefusedBeforeIt(t *testing.T) {
 		{"", "action: gen-kubeconfig, with: {name: ops, client_name: ops, config: /none}", 1, "no file /none"},
 
 		// An earlier step may create what is missing.
-		{command, "action: copy-file, with: {src: /made, dest: /x}", 0, "perhaps"},
-		{written, "action: restart-service, with: {name: new}", 0, "perhaps"},
-		{"", "when: steps.renew.changed, action: copy-file, with: {src: /none, to: controller, dest: x}", 0, "perhaps"},
+		{command, "action: copy-file, with: {src: /made, dest: /x}", 0, "/x, if needed"},
+		{written, "action: restart-service, with: {name: new}", 0, "new, if needed"},
+		{"", "when: steps.renew.changed, action: copy-file, with: {src: /none, to: controller, dest: x}", 0,
+			"x, depending on step renew"},
 		{"", admin + "dest: /x, owner: 'root:0'}", 0, "/x: missing"},
 	} {
 		overlay := filepath.Join(t.TempDir(), "site.yaml")

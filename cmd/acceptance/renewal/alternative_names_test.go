@@ -113,7 +113,7 @@ func TestNamesOfThreeMasters(t *testing.T) {
 
 	plan := s.Ends(0, "plan", "--set", "add_sans=[api.example]")
 	require.Contains(t, plan, "apiserver: to add api.example")
-	require.NotContains(t, plan, "perhaps")
+	require.NotRegexp(t, "if needed|depending on", plan)
 	unchanged := clitest.Overlay(t, "- {id: renew, with: {add_sans: []}}\n- {id: verify_sans, retry: {attempts: 1}}\n")
 	require.Contains(t, s.Ends(1, append([]string{"run", "--yes", "--set", "add_sans=[api.example]"}, unchanged...)...), "is not valid for api.example")
 	require.Contains(t, s.Ends(0, "run", "--yes", "--set", "add_sans=[api.example]"), "api.example: by a handshake under this name")
