@@ -24,7 +24,8 @@ func (j *Job) keepPlaybook(run string) {
 
 // useDocumentsOf makes sure that the job has the documents of an earlier run. Users can restore their own,
 // but not a shipped playbook that an upgrade has changed: that is the one which the run has kept, or else
-// the present one, whose plays and steps have the same names.
+// the present one, whose plays and steps have the same names. No run keeps the shipped overlays that
+// variables such as include_workers add, so these are always the present ones.
 func (j *Job) useDocumentsOf(run *history.Run) error {
 	o, present := j.cluster.opt, j.docs.Playbook.Source
 	then, known := run.Origin.Documents[present.Name]
@@ -46,8 +47,10 @@ func (j *Job) useDocumentsOf(run *history.Run) error {
 		return err
 	}
 	hashes := maps.Clone(plan.Documents)
-	if upgraded {
-		hashes[present.Name] = then
+	for name := range hashes {
+		if then, known := run.Origin.Documents[name]; known && documents.IsShipped(&schema.Source{Name: name}) {
+			hashes[name] = then
+		}
 	}
 	return run.CheckDocuments(hashes, RunDirFlag(o.RunDir))
 }
