@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -54,6 +55,15 @@ func TestEachShell(t *testing.T) {
 				end.Env = append(os.Environ(), "mark="+t.Name())
 				out, err := end.CombinedOutput()
 				require.ErrorContains(t, cmd.Wait(), "terminated", "%v: %s", err, out)
+			})
+			t.Run("an orphan", func(t *testing.T) {
+				cmd := exec.Command("sleep", "100")
+				cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+				require.NoError(t, cmd.Start())
+				watcher := exec.Command(sh.Dir+"/sh", "-c", script.Read(pkg, "orphans.sh"))
+				watcher.Stdin = strings.NewReader(t.Name() + " " + strconv.Itoa(cmd.Process.Pid) + "\n")
+				require.NoError(t, watcher.Run())
+				require.ErrorContains(t, cmd.Wait(), "signal: ")
 			})
 			sh.HasRunAll(t, pkg)
 		})
