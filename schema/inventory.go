@@ -80,7 +80,7 @@ type SSH struct {
 	Sudo           string    `yaml:"sudo" enum:"auto|always|never|doas" doc:"whether commands run through sudo; auto: if the login user is not root; doas: likewise, but through doas"`
 	ConnectTimeout *Duration `yaml:"connect_timeout" examples:"[30s]" doc:"the time limit for each of connecting, the SSH handshake and the first response; 10s"`
 	KeepAlive      *Duration `yaml:"keepalive" examples:"[15s]" doc:"the interval of keepalive probes, three of which must fail to close the connection; 15s, 0 for never"`
-	CommandTimeout *Duration `yaml:"command_timeout" examples:"[20m]" doc:"the time limit for one command; the step's timeout, 0 for none"`
+	CommandTimeout *Duration `yaml:"command_timeout" examples:"[20m]" doc:"the time limit for one command; the step's timeout or 10m, 0 for none"`
 }
 
 // ParseInventory parses an inventory, and returns all errors together; see [Diagnostics.Err].
