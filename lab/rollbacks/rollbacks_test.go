@@ -67,6 +67,7 @@ func TestRareSeeds(t *testing.T) {
 		"a killed command renames a key that is left out":         184,
 		"a killed command removes somebody's new file":            191,
 		"somebody edits a written file before a killed command":   208,
+		"somebody gives a written file its old mode again":        324,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -105,8 +105,6 @@ func (c Change) WhereOldIs() string {
 
 // noteEditsOfOthers tells of an entry that the rollback restores with a change of somebody else in it.
 func (r *Review) noteEditsOfOthers(h History) {
-	old := h.Base.Old
-	keepsAttributes := cmp.Or(old.Mode, h.Want.Mode) != h.Want.Mode || cmp.Or(old.Owner, h.Want.Owner) != h.Want.Owner
 	switch {
 	case h.wasBusy():
 	case h.EditedBetween:
@@ -114,9 +112,23 @@ func (r *Review) noteEditsOfOthers(h History) {
 			What: display.Message("somebody else has changed %s before a later step or an undo changed it again, so the rollback returns to their version", h.label()),
 			Cure: h.Changes[0].WhereOldIs(),
 		})
-	case keepsAttributes && !h.IsRestored():
+	case h.keepsModeOrOwnerOfOthers() && !h.IsRestored():
 		r.Warnings = append(r.Warnings, display.Message("somebody else has changed the mode or the owner of %s, and the rollback keeps that", h.label()))
 	}
+}
+
+// keepsModeOrOwnerOfOthers reports whether the restored entry has a mode or an owner that somebody else has set. That
+// is a value which it did not have before the run, or the old value on the content that the run has written.
+func (h History) keepsModeOrOwnerOfOthers() bool {
+	last := h.Last()
+	hasWrittenContent := !h.Conflict && h.Now.hasContentOf(last.New) && !h.Now.hasContentOf(last.Old)
+	isTheirs := func(old, written, now, wanted string) bool {
+		isNew := old != "" && wanted != old
+		isSetBack := hasWrittenContent && written != "" && now != written && now == wanted
+		return isNew || isSetBack
+	}
+	return isTheirs(h.Base.Old.Mode, last.New.Mode, h.Now.Mode, h.Want.Mode) ||
+		isTheirs(h.Base.Old.Owner, last.New.Owner, h.Now.Owner, h.Want.Owner)
 }
 
 // noteHolder tells of an entry that may be all that is left of another file.
