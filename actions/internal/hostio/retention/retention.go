@@ -99,20 +99,26 @@ func readRuns(ctx context.Context, p engine.Probe, req Request) (runs []runDir, 
 		return nil, err
 	}
 	marked, backups := map[string]time.Time{}, map[string][]string{} // by directory
+	var now time.Time
 	for _, f := range files {
 		name, isBackup := strings.CutSuffix(f.Path, "/")
 		switch dir := path.Dir(name); {
-		case path.Dir(dir) != req.Parent, path.Base(dir) == req.Run:
+		case path.Dir(dir) != req.Parent:
 		case isBackup:
 			backups[dir] = append(backups[dir], path.Base(name))
-		case f.Err == "":
+		case f.Err != "":
+		case path.Base(dir) == req.Run:
+			now = f.ModTime // The marker of the present run tells the host's time, which saves a query.
+		default:
 			marked[dir] = f.ModTime
 		}
 	}
 	if len(marked) == 0 {
 		return nil, nil
 	}
-	now, err := p.Now(ctx)
+	if now.IsZero() {
+		now, err = p.Now(ctx)
+	}
 	for _, dir := range slices.Sorted(maps.Keys(marked)) {
 		runs = append(runs, runDir{dir: dir, age: now.Sub(marked[dir]), backups: backups[dir]})
 	}

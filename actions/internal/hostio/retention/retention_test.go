@@ -1,6 +1,8 @@
 package retention_test
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path"
 	"testing"
@@ -93,4 +95,23 @@ func TestOnlyPruneRemovesTheWorkOfOthers(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, res.Changes, 2)
 	require.Regexp(t, "replaced/2 also removes the only copy .* /cert", res.Warnings)
+}
+
+// withoutClock is a host whose time cannot be asked.
+type withoutClock struct{ engine.Host }
+
+func (withoutClock) Now(context.Context) (time.Time, error) {
+	return time.Time{}, errors.New("the clock was asked")
+}
+
+func TestARunThatHasWrittenKnowsAgesWithoutAQuery(t *testing.T) {
+	s := newSite(t)
+	s.write("1-earlier", "/cert")
+	s.write("2-present", "/cert")
+	s.host = withoutClock{s.host}
+	require.Empty(t, s.old(engine.ReplacedDir, "2-present", ""))
+
+	marker := s.at(engine.ReplacedDir + "/1-earlier/" + retention.Marker)
+	require.NoError(t, os.Chtimes(marker, time.Time{}, time.Now().Add(-2*nodetest.Day)))
+	require.Equal(t, []string{"1-earlier"}, s.old(engine.ReplacedDir, "2-present", ""))
 }
