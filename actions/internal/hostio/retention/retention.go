@@ -107,10 +107,12 @@ func readRuns(ctx context.Context, p engine.Probe, req Request) (runs []runDir, 
 		case isBackup:
 			backups[dir] = append(backups[dir], path.Base(name))
 		case f.Err != "":
-		case path.Base(dir) == req.Run:
-			now = f.ModTime // The marker of the present run tells the host's time, which saves a query.
-		default:
+		case path.Base(dir) != req.Run:
 			marked[dir] = f.ModTime
+		case req.Parent == engine.ReplacedDir:
+			// The present run has made this marker, so it tells the host's time without another query. The marker of
+			// a backup may be old, because the user can name its directory.
+			now = f.ModTime
 		}
 	}
 	if len(marked) == 0 {
