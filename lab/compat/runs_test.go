@@ -123,6 +123,9 @@ func TestRunFinished(t *testing.T) {
 		if old := u.run(u.old, "check -o prometheus"+hosts); old.code != 2 {
 			u.keeps("the metrics", metrics(old.stdout), metrics(u.want(old.code, u.now, "check -o prometheus"+hosts).stdout))
 		}
+		if !u.had("", "status") { // Today's checks have stored a status, which the user of that release would not have.
+			require.NoError(u, os.RemoveAll(u.path("runs/.status")))
+		}
 
 		const flags = " --yes -o json --sign-key sign.key --copy-checkpoint" + hosts + logs
 		report := u.want(0, u.old, "run renew"+flags).stdout
