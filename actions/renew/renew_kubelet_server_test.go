@@ -97,6 +97,7 @@ func kubeletServer() *RenewKubeletServer {
 // TestRenewKubeletServer has a kubelet regenerate its pair, and restores the old one: in a
 // rollback of the step, and later with undo-run.
 func TestRenewKubeletServer(t *testing.T) {
+	t.Parallel()
 	h, at := ownKubelet(t, time.Now().AddDate(0, 0, 10), true) // an expired one would not be restored
 	crt, key := nodetest.Text(t, at(kubeletCrt)), nodetest.Text(t, at(kubeletKey))
 	requireOld := func() {
@@ -131,6 +132,7 @@ func TestRenewKubeletServer(t *testing.T) {
 // TestRenewKubeletServerWithoutNewPair restores the old pair of a kubelet that does not start
 // without one.
 func TestRenewKubeletServerWithoutNewPair(t *testing.T) {
+	t.Parallel()
 	h, at := ownKubelet(t, time.Now().AddDate(0, 0, 5), false)
 	crt := nodetest.Text(t, at(kubeletCrt))
 	a := kubeletServer()
@@ -145,6 +147,7 @@ func TestRenewKubeletServerWithoutNewPair(t *testing.T) {
 }
 
 func TestAKubeletThatStaysDownFailsTheStep(t *testing.T) {
+	t.Parallel()
 	h, at := ownKubelet(t, time.Now().AddDate(0, 0, -1), true) // The expired pair is not restored.
 	nodetest.Put(t, at("/usr/bin/systemctl"), strings.Replace(systemctlScript, "rm -f down", "touch down", 1), 0o755)
 	a := kubeletServer()
@@ -154,6 +157,7 @@ func TestAKubeletThatStaysDownFailsTheStep(t *testing.T) {
 
 // TestRenewKubeletServerInterrupted resumes an interrupted run.
 func TestRenewKubeletServerInterrupted(t *testing.T) {
+	t.Parallel()
 	for name, gone := range map[string][]string{"before the restart": {kubeletCrt, kubeletKey}, "between the files": {kubeletCrt}} {
 		t.Run(name, func(t *testing.T) {
 			h, at := ownKubelet(t, time.Now().AddDate(0, 0, -1), true)
@@ -179,6 +183,7 @@ func TestRenewKubeletServerInterrupted(t *testing.T) {
 // TestRenewKubeletServerUnmanaged does not change a certificate that the kubelet did not
 // generate.
 func TestRenewKubeletServerUnmanaged(t *testing.T) {
+	t.Parallel()
 	for name, set := range map[string]func(t *testing.T, at func(string) string){
 		"tlsCertFile": func(t *testing.T, at func(string) string) {
 			nodetest.Put(t, at("/var/lib/kubelet/config.yaml"), "tlsCertFile: /etc/ssl/kubelet.crt\n", 0o644)
@@ -215,6 +220,7 @@ func TestRenewKubeletServerUnmanaged(t *testing.T) {
 }
 
 func TestWhyTheKubeletMustRestart(t *testing.T) {
+	t.Parallel()
 	good, due := endingIn(100, kube.Cert{}), endingIn(10, kube.Cert{})
 	good.Leaf().Raw = []byte("on disk")
 	another := &x509.Certificate{Raw: []byte("in memory")}
@@ -235,6 +241,7 @@ func TestWhyTheKubeletMustRestart(t *testing.T) {
 }
 
 func TestOnlyRemoveLeavesNoDamagedPair(t *testing.T) {
+	t.Parallel()
 	for name, damage := range map[string]func(at func(string) string) error{
 		"the certificate is lost":   func(at func(string) string) error { return os.Remove(at(kubeletCrt)) },
 		"the key is lost":           func(at func(string) string) error { return os.Remove(at(kubeletKey)) },
@@ -261,6 +268,7 @@ func TestOnlyRemoveLeavesNoDamagedPair(t *testing.T) {
 }
 
 func TestRegeneratedPairIsDoneEvenIfItIsDue(t *testing.T) {
+	t.Parallel()
 	h, _ := ownKubelet(t, time.Now().AddDate(0, 0, 10), true)
 	step := kubeletServer()
 	step.Before = days(400)
@@ -268,6 +276,7 @@ func TestRegeneratedPairIsDoneEvenIfItIsDue(t *testing.T) {
 }
 
 func TestForeignServingCertificateIsNeitherReplacedNorRestored(t *testing.T) {
+	t.Parallel()
 	h, at := ownKubelet(t, time.Now().AddDate(0, 0, 10), true)
 	nodetest.Put(t, at("/var/lib/kubelet/config.yaml"), "serverTLSBootstrap: true\n", 0o644)
 	step := kubeletServer()
@@ -277,6 +286,7 @@ func TestForeignServingCertificateIsNeitherReplacedNorRestored(t *testing.T) {
 }
 
 func TestTheKubeletsNewKeyKeepsItsReaders(t *testing.T) {
+	t.Parallel()
 	h, at := ownKubelet(t, time.Now().AddDate(0, 0, 10), true)
 	require.NoError(t, os.Chmod(at(kubeletKey), 0o640))
 	nodetest.RunStep(t, kubeletServer(), h)

@@ -408,7 +408,7 @@ docs/ssh.md:
   - case: the CA has expired
     tests: [cmd/acceptance/ssh TestMistakesWithMasters/expired CA]
   - case: two runs at once
-    tests: [cmd/acceptance/commands/testdata/script/locks.txtar]
+    tests: [cmd/acceptance/commands/testdata/script-long/locks.txtar]
   - case: the API server is down
     tests: [actions/gate TestHealthGate, engine/report TestPlanWithoutAPI, lab/e2e TestServerDown]
 

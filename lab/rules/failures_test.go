@@ -144,7 +144,7 @@ func TestMissingTestsAreFound(t *testing.T) {
 		"lab/e2e TestMemberDown":                                          "",
 		"actions/kube FuzzSurvey":                                         "",
 		"cmd/acceptance/renewal TestTrapsRefused/expired CA":              "",
-		"cmd/acceptance/commands/testdata/script/hostile.txtar":           "",
+		"cmd/acceptance/commands/testdata/script-long/hostile.txtar":      "",
 		"engine TestTheOneloop":                                           "no test TestTheOneloop in engine",
 		"engine TestSudo":                                                 "no test TestSudo in engine",
 		"nowhere TestStepLifecycle":                                       "no test TestStepLifecycle in nowhere",
@@ -262,7 +262,7 @@ func wrongSources(cases []evidence, facts map[string]upstreamFact) (mistakes []s
 var (
 	quoted    = regexp.MustCompile("`([^`]+)`")
 	testRef   = regexp.MustCompile(`^([a-z0-9/.]+) ((?:Test|Fuzz)[A-Za-z0-9]+)(?:/(.+))?$`)
-	scriptRef = regexp.MustCompile(`^cmd/acceptance/commands/testdata/script/[a-z_]+\.txtar$`)
+	scriptRef = regexp.MustCompile(`^cmd/acceptance/commands/testdata/script(-long)?/[a-z_]+\.txtar$`)
 )
 
 // missing says why a test that cases.yaml names cannot be found. It returns "" if the test exists.
