@@ -22,6 +22,7 @@
 # the new one is not accessible to its group.
 # shellcheck disable=SC2086 # lists are split at newlines (IFS)
 set -eu
+. ../../script/scripts/default-acl.sh
 . ../../script/scripts/flush.sh
 . ./record.sh
 mode=$1 owner=$2 save=$3 size=$4 hash=$5 restores=${6#false}
@@ -170,11 +171,15 @@ keepall() {
 
 aside=$stages$parts
 mkdir -- $stages # fails when one is there
+[ -n "$origins" ] || restores=
+no_file_inherits_an_acl() { [ -z "$fresh" ] || [ -n "$restores" ]; }
+if no_file_inherits_an_acl && may_have_rust_coreutils; then
+	for stage in $stages; do remove_default_acl "$stage"; done
+fi
 into copyall $sources
 each copyone $renamed
 each create $created
 if [ -z "$origins" ]; then
-	restores=
 	cat >"$tmp"
 	[ "$(stat -c %s -- "$tmp")" = "$size" ] || die "the content is incomplete"
 	if [ -n "$hash" ]; then # the file may be large: many builds of sha256sum take five times as long as openssl
@@ -208,7 +213,6 @@ acl() { # serves if cp was built without extended attributes
 	getfacl -cnp -- "$1" | setfacl --set-file=- -- "$2" || :
 } 2>/dev/null
 restore() {
-	setfacl -b -- "$2" 2>/dev/null || : # the cp of the Rust coreutils removes no inherited ACL
 	cp --attributes-only --preserve=mode,xattr -T -- "$1" "$2" 2>/dev/null || acl "$1" "$2"
 	[ -z "$labels" ] || label "$1" "$2"
 }

@@ -15,9 +15,10 @@ flush() {
 		if [ -L "$flushed" ] && [ ! -d "$flushed" ]; then flushed=${flushed%/*}/; fi
 		set -- "$@" "$flushed"
 	done
+	if may_have_rust_coreutils; then sync -f -- "$@"; else sync -- "$@"; fi 2>/dev/null || sync
+}
+
+may_have_rust_coreutils() {
 	[ -n "$sync_version" ] || sync_version=$(sync --version 2>&1) || :
-	case $sync_version in
-	*GNU* | *BusyBox*) sync -- "$@" ;;
-	*) sync -f -- "$@" ;;
-	esac 2>/dev/null || sync
+	case $sync_version in *GNU* | *BusyBox*) return 1 ;; esac
 }

@@ -68,6 +68,13 @@ func TestAWriteKeepsTheACLWithoutCp(t *testing.T) {
 	require.Contains(t, s.shell("getfacl -n tls/key"), "user:4321:r--\nuser:6543:r--\ngroup::---\n")
 }
 
+func TestAReplacedFileInheritsNoACL(t *testing.T) {
+	s := siteWithAttributes(t)
+	before := s.shell("getfacl -n tls/plain")
+	s.write("/srv/tls/plain")
+	require.Equal(t, before, s.shell("getfacl -n tls/plain"))
+}
+
 func TestANewFileInheritsItsACL(t *testing.T) {
 	s := siteWithAttributes(t)
 	require.NoError(t, s.host.Install(t.Context(), "/srv/tls/plain", "/srv/tls/new", engine.FileOptions{Mode: 0o640}))

@@ -6,6 +6,7 @@
 #	put.sh PATH KIND MODE OWNER SOURCE
 set -eu
 . ../../../../../engine/script/scripts/copy-entry.sh
+. ../../../../../engine/script/scripts/default-acl.sh
 . ../../../../../engine/script/scripts/flush.sh
 . ./directory-attributes.sh
 umask 077
@@ -34,7 +35,7 @@ if [ -z "$kind" ]; then
 fi
 stage=$(mktemp -d -- "${path%/*}/.certbook.XXXXXXXXXX")
 trap 'rm -rf -- "$stage"' EXIT
-setfacl -k -- "$stage" 2>/dev/null || : # The cp of the Rust coreutils removes no inherited ACL.
+remove_default_acl "$stage"
 copy_entry "$source" "$stage/new"
 set_attributes "$stage/new"
 if [ "$kind" = f ]; then
