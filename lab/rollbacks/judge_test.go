@@ -23,6 +23,11 @@ type judge struct {
 
 	conflicts map[string]bool // The second writer has changed these after the run.
 	cutOff    map[string]bool // A command has changed these, and was killed.
+	prepared  []string        // The run was about to replace these when it was killed.
+
+	// The second writer has changed these prepared files after the kill. Nothing on the host tells any more whether the
+	// run had replaced them first, so a rollback may take them for conflicts.
+	doubtful []string
 }
 
 func newJudge(first snapshot) *judge {
@@ -46,6 +51,17 @@ func (j *judge) sawRun(now snapshot, commandWasCutOff bool) {
 	j.latest = now
 }
 
+var temporaryDirectory = regexp.MustCompile(`/\.certbook\.\w+/`)
+
+// sawKill notes the files whose new versions wait in a temporary directory at the moment of a kill.
+func (j *judge) sawKill(now snapshot) {
+	for name := range now.entries {
+		if dest := temporaryDirectory.ReplaceAllString(name, "/"); dest != name {
+			j.prepared = append(j.prepared, dest)
+		}
+	}
+}
+
 // sawWriter takes all changes since the last snapshot for those of the second writer.
 func (j *judge) sawWriter(now snapshot) {
 	for _, name := range differing(j.latest.entries, now.entries) {
@@ -55,6 +71,9 @@ func (j *judge) sawWriter(now snapshot) {
 			wasChangedByRun = false
 		}
 		j.conflicts[name] = wasChangedByRun
+		if slices.Contains(j.prepared, name) {
+			j.doubtful = append(j.doubtful, name)
+		}
 		j.byWriter[name] = true
 		if now.entries[name].Content != j.latest.entries[name].Content {
 			j.written[name] = now.entries[name]
@@ -110,6 +129,9 @@ func (j *judge) verdict(t *testing.T, end, everywhere snapshot, said string) (ex
 // mayBeException reports whether a rollback can have a reason not to give an entry its expected state. Otherwise it is
 // no excuse to name the entry.
 func (j *judge) mayBeException(name string) bool {
+	if slices.Contains(j.doubtful, name) {
+		return true
+	}
 	if _, isRuns := j.byRun[name]; !isRuns {
 		return false
 	}
@@ -130,7 +152,9 @@ func (j *judge) mayBeException(name string) bool {
 
 // hasObstacle reports whether anything has happened for which a rollback may ask for --force.
 func (j *judge) hasObstacle() bool {
-	return slices.Contains(slices.Collect(maps.Values(j.conflicts)), true) || slices.Contains(slices.Collect(maps.Values(j.cutOff)), true)
+	return len(j.doubtful) > 0 ||
+		slices.Contains(slices.Collect(maps.Values(j.conflicts)), true) ||
+		slices.Contains(slices.Collect(maps.Values(j.cutOff)), true)
 }
 
 // hasChangeInPlace reports whether an entry of the host is still as the run has made it.

@@ -68,6 +68,7 @@ func TestRareSeeds(t *testing.T) {
 		"a killed command removes somebody's new file":            191,
 		"somebody edits a written file before a killed command":   208,
 		"somebody gives a written file its old mode again":        324,
+		"somebody edits a file that a killed run has prepared":    614,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -267,6 +268,7 @@ func (s *scene) run(killAt int, args ...string) (said string, code int) {
 		point, caller, _ := strings.Cut(lines.Text(), " ")
 		s.commandHasRun = point == "command" || s.commandHasRun && point != "between"
 		if pause == killAt {
+			s.judge.sawKill(s.snapshot())
 			require.NoError(s.t, cmd.Process.Kill())
 			<-ended
 			fmt.Fprintln(answer, "stop")
