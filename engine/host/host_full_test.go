@@ -3,6 +3,8 @@
 package host_test
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,4 +29,16 @@ func TestLocal(t *testing.T) {
 func scratch(t *testing.T) string {
 	t.Helper()
 	return scratchIn(t, "/dev/shm")
+}
+
+func TestLocalRoot(t *testing.T) {
+	t.Parallel()
+	root := filepath.Join(scratchIn(t, os.TempDir()), "a root's [directory] *")
+	require.NoError(t, os.Mkdir(root, 0o755))
+	hosttest.Run(t, func(t *testing.T) (engine.Machine, string) {
+		h, err := host.Local(t.Context(), host.LocalOptions{Root: root})
+		require.NoError(t, err)
+		return h, "/"
+	})
+	require.FileExists(t, filepath.Join(root, "write/plain"))
 }

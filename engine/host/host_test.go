@@ -3,27 +3,13 @@ package host_test
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"certbook/engine"
-	"certbook/engine/host"
 	"certbook/engine/host/hosttest"
 )
-
-func TestLocalRoot(t *testing.T) {
-	t.Parallel()
-	root := filepath.Join(scratchIn(t, os.TempDir()), "a root's [directory] *")
-	require.NoError(t, os.Mkdir(root, 0o755))
-	hosttest.Run(t, func(t *testing.T) (engine.Machine, string) {
-		h, err := host.Local(t.Context(), host.LocalOptions{Root: root})
-		require.NoError(t, err)
-		return h, "/"
-	})
-	require.FileExists(t, filepath.Join(root, "write/plain"))
-}
 
 func TestFake(t *testing.T) {
 	hosttest.Run(t, func(*testing.T) (engine.Machine, string) {

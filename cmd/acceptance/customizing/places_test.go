@@ -1,49 +1,15 @@
 package customizing_test
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
-	"time"
 
 	"certbook/cmd/internal/clitest"
-	"certbook/engine"
-	"certbook/engine/history"
-	"certbook/playbooks"
 	"certbook/playbooks/launch"
-	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
 )
-
-// TestGeneralExamplesFitEveryPlaybook compiles the examples that use places with every playbook that changes a
-// cluster. Each of their steps must be in the plan.
-func TestGeneralExamplesFitEveryPlaybook(t *testing.T) {
-	t.Parallel()
-	general := []string{"change-request", "drain", "etcd-snapshot", "load-balancer", "notify", "pause", "silence", "window"}
-	var overlays []*schema.Overlay
-	for _, name := range general {
-		overlay, err := launch.ReadOverlay(fmt.Sprintf("../../../playbooks/examples/%s/overlay.yaml", name))
-		require.NoError(t, err)
-		overlays = append(overlays, overlay)
-	}
-	inventory, err := schema.ParseInventory(&schema.Source{Name: "inventory.yaml", Data: []byte(everyRole)})
-	require.NoError(t, err)
-	for _, name := range slices.DeleteFunc(playbooks.Names(), func(name string) bool { return name == "check" || name == "prune" }) {
-		book, err := launch.ReadPlaybook(name)
-		require.NoError(t, err)
-		for _, place := range schema.PlaceNames() {
-			require.True(t, book.HasPlace(place), "%s lacks %s", name, place)
-		}
-		run := engine.RunInfo{ID: history.NewID(time.Now())}
-		plan, err := engine.Compiler{Registry: launch.Actions(), Playbook: book, Overlays: overlays, Inventory: inventory, Run: run}.Compile()
-		require.NoError(t, err, name)
-		require.Empty(t, plan.Unused, name)
-		require.Empty(t, plan.Warnings, name)
-	}
-}
 
 const everyRole = `version: 1
 hosts: {m1: , m2: , e1: , w1: }

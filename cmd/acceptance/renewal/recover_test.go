@@ -14,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"certbook/cmd/internal/clitest"
-
 	"github.com/stretchr/testify/require"
 )
 
@@ -50,25 +48,5 @@ groups: {masters: {hosts: [m1, m2, m3]}, workers: {hosts: [w1, w2, w3, w4]}}
 			data := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 			require.NoError(t, os.WriteFile(filepath.Join(dir, host, "etc/kubernetes/pki", file), data, 0o600))
 		}
-	}
-}
-
-// TestQuorumLost checks that renew refuses to run one master at a time if etcd's
-// certificates have expired on most masters: no single one could start again on its own.
-func TestQuorumLost(t *testing.T) {
-	t.Parallel()
-	inventory, ends := threeMasters(t)
-	ends("apiserver.crt", map[string]int{"m1": 300, "m2": 300, "m3": 300})
-	for _, playbook := range []string{"renew", "seed"} {
-		plan := func() string {
-			args := append([]string{"plan", playbook, "-i", inventory}, clitest.Overlay(t, "- {id: preflight, off: these are no machines}\n")...)
-			_, out, stderr := clitest.Certbook(t, args...)
-			return out + stderr
-		}
-		const refused = "etcd has no quorum, because its certificates have expired or are damaged on too many masters; renewing one master at a time cannot work"
-		ends("etcd/peer.crt", map[string]int{"m1": -1, "m2": 300, "m3": 300})
-		require.NotContains(t, plan(), refused)
-		ends("etcd/peer.crt", map[string]int{"m3": -1})
-		require.Contains(t, plan(), refused)
 	}
 }

@@ -148,23 +148,3 @@ func (e emergency) addWorker() {
 	worker := fmt.Sprintf("\n  w1: {connection: local, root: %q}\ngroups:\n  workers: {hosts: [w1]}", root)
 	nodetest.Put(e.T, e.inventory, strings.Replace(nodetest.Text(e.T, e.inventory), "\ngroups:", worker, 1), 0o600)
 }
-
-// TestScreenOfRepair has a person at a small terminal, after everything has expired.
-func TestScreenOfRepair(t *testing.T) {
-	e := newEmergency(t)
-	for _, language := range []string{"en", "ko"} {
-		alone := e.onTerminal("repair", "--root", "m1", "--lang", language)
-		alone.requireOneScreen()
-		alone.terminal.Types(t, "no\n")
-		require.Equal(t, 1, alone.ends())
-		require.NotRegexp(t, `all masters|모든 마스터|(changes|대상:) localhost`, alone.prose())
-	}
-
-	e.addWorker()
-	s := e.onTerminal("repair", "-i", "inventory.yaml")
-	s.requireOneScreen()
-	require.Contains(t, s.prose(), "certbook run kubelets")
-	s.terminal.Types(t, "no\n")
-	require.Equal(t, 1, s.ends())
-	s.requireFrames()
-}

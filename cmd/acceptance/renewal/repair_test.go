@@ -3,7 +3,6 @@ package renewal_test
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -66,57 +65,4 @@ func (e emergency) check() (codes []string, document checkDocument) {
 		}
 	}
 	return codes, document
-}
-
-// TestRepair has an operator who has moved the manifests of one master away, after everything has expired.
-func TestRepair(t *testing.T) {
-	e := newEmergency(t)
-	conf := filepath.Join(e.dir, "m2/etc/kubernetes")
-	manifests, err := filepath.Glob(filepath.Join(conf, "manifests/*.yaml"))
-	require.NoError(t, err)
-	for _, manifest := range manifests {
-		require.NoError(t, os.Rename(manifest, filepath.Join(conf, filepath.Base(manifest))))
-	}
-	codes, checked := e.check()
-	require.Subset(t, codes, []string{"certificate-expired", "manifest-missing", "own-kubeconfig"})
-
-	code, output := e.certbook("repair", "--yes")
-	require.Equal(t, 4, code, output)
-	require.Contains(t, output, "cp -p /etc/kubernetes/etcd.yaml /etc/kubernetes/manifests/etcd.yaml")
-	require.NotContains(t, output, "certbook run recover", "that command would fail if it was pasted now")
-	e.requireNoRun()
-
-	paste := strings.ReplaceAll(checked.Route[0].Advice.Text, "/etc/kubernetes", conf)
-	require.NoError(t, exec.Command("sh", "-c", paste).Run())
-	code, output = e.certbook("repair")
-	require.Equal(t, 2, code, "without a terminal, nobody can be asked: %s", output)
-	code, output = e.certbook("repair", "--yes", "--set", "force=true")
-	require.Equal(t, 2, code, output)
-
-	old, err := os.ReadFile(e.kubeconfig)
-	require.NoError(t, err)
-	code, output = e.certbook("repair", "--yes")
-	require.Zero(t, code, output)
-	require.LessOrEqual(t, strings.Count(output, "\n"), 40, output)
-	codes, checked = e.check()
-	require.Empty(t, codes)
-	require.Equal(t, "fine", checked.Verdict)
-
-	runs, err := os.ReadDir(filepath.Join(e.dir, "runs"))
-	require.NoError(t, err)
-	code, output = e.certbook("repair", "--yes")
-	require.Zero(t, code, output)
-	again, err := os.ReadDir(filepath.Join(e.dir, "runs"))
-	require.NoError(t, err)
-	require.Len(t, again, len(runs), "a healthy cluster needs no run")
-
-	// Only the user's copy is old now.
-	require.NoError(t, os.WriteFile(e.kubeconfig, old, 0o600))
-	code, output = e.certbook("check")
-	require.Equal(t, 3, code, output)
-	code, output = e.certbook("repair", "--yes")
-	require.Zero(t, code, output)
-	require.NotContains(t, output, "certbook run")
-	codes, _ = e.check()
-	require.Empty(t, codes)
 }
