@@ -6,7 +6,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 go test -tags full -count=1 ./engine ./engine/report ./engine/host ./cmd/internal/cli ./cmd/acceptance/commands ./cmd/acceptance/ssh \
-	-run '^(TestLoopsAreBounded|TestHostileTextIsEscaped|TestJSONEscapes|TestYAMLEscapes|TestConfigurationDoesNotTrust|TestWeakAlgorithms|TestLockSuspended|TestInventoryGetsNoPassword|TestScript|TestScriptWithPrograms)$/^(queries|hostile|audit_sign|[A-Z].*|)$'
+	-run '^(TestLoopsAreBounded|TestHostileTextIsEscaped|TestJSONEscapes|TestYAMLEscapes|TestConfigurationDoesNotTrust|TestWeakAlgorithms|TestLockSuspended|TestInventoryGetsNoPassword|TestScript|TestLongScript|TestScriptWithPrograms)$/^(queries|hostile|audit_sign|[A-Z].*|)$'
 [ -z "${SHORT:-}" ] || exit 0
 FUZZTIME=${FUZZTIME:-1m} FUZZ='schema|engine\.|engine/host' sh lab/fuzz.sh
 if found=$(go run golang.org/x/vuln/cmd/govulncheck@latest ./... 2>&1); then

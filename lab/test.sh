@@ -171,6 +171,7 @@ quick)
 race-engine)
 	export CGO_ENABLED=1
 	go_test -race -skip "$limits" ./engine/...
+	go_test -race -tags full -run '^TestLocalRoot$' ./engine/host # It is too slow for the quick tests.
 	;;
 setup)
 	set_up
