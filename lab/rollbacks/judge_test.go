@@ -26,14 +26,15 @@ type judge struct {
 	prepared  []string        // The run was about to replace these when it was killed.
 
 	// The second writer has changed these prepared files after the kill. Nothing on the host tells any more whether the
-	// run had replaced them first, so a rollback may take them for conflicts.
-	doubtful []string
+	// run had replaced them first, so a rollback may take them for conflicts, and restore these versions.
+	doubtful map[string]entry
 }
 
 func newJudge(first snapshot) *judge {
 	return &judge{
 		first: first, latest: first, expected: maps.Clone(first.entries), written: map[string]entry{},
 		byRun: map[string]entry{}, byWriter: map[string]bool{}, conflicts: map[string]bool{}, cutOff: map[string]bool{},
+		doubtful: map[string]entry{},
 	}
 }
 
@@ -71,8 +72,8 @@ func (j *judge) sawWriter(now snapshot) {
 			wasChangedByRun = false
 		}
 		j.conflicts[name] = wasChangedByRun
-		if slices.Contains(j.prepared, name) {
-			j.doubtful = append(j.doubtful, name)
+		if _, isKnown := j.doubtful[name]; !isKnown && slices.Contains(j.prepared, name) {
+			j.doubtful[name] = j.latest.entries[name]
 		}
 		j.byWriter[name] = true
 		if now.entries[name].Content != j.latest.entries[name].Content {
@@ -95,7 +96,9 @@ func (j *judge) verdict(t *testing.T, end, everywhere snapshot, said string) (ex
 
 	for _, name := range differing(j.expected, end.entries) {
 		exceptions++
-		if !j.mayBeException(name) {
+		old, isDoubtful := j.doubtful[name]
+		isRestoredInDoubt := isDoubtful && end.entries[name] == old
+		if !isRestoredInDoubt && !j.mayBeException(name) {
 			assert.Equal(t, j.expected[name], end.entries[name], "%s is wrong, although nothing is in the way", name)
 		}
 		assert.True(t, isNamed(name), "%s is %+v, not %+v, and is not named", name, end.entries[name], j.expected[name])
@@ -129,9 +132,6 @@ func (j *judge) verdict(t *testing.T, end, everywhere snapshot, said string) (ex
 // mayBeException reports whether a rollback can have a reason not to give an entry its expected state. Otherwise it is
 // no excuse to name the entry.
 func (j *judge) mayBeException(name string) bool {
-	if slices.Contains(j.doubtful, name) {
-		return true
-	}
 	if _, isRuns := j.byRun[name]; !isRuns {
 		return false
 	}
