@@ -8,7 +8,7 @@ import (
 )
 
 // Number is the number of this source. Between releases, it is that of the next one followed by -dev.
-const Number = "0.10.0-dev"
+const Number = "0.11.0-dev"
 
 // Release is a commit that was released.
 type Release struct {
@@ -27,6 +27,7 @@ var Earlier = []Release{
 	{Number: "0.7.0", Commit: "b4296ee"},
 	{Number: "0.8.0", Commit: "9f3a91e"},
 	{Number: "0.9.0", Commit: "f2ee78d"},
+	{Number: "0.10.0", Commit: "b840112"},
 }
 
 // archived is replaced with the commit by 'git archive', because .gitattributes says so.
@@ -75,7 +76,7 @@ func recordedByGo(info *debug.BuildInfo) string {
 	return commit + dirty
 }
 
-// ID returns what logs and saved plans record about this build, such as 0.10.0-dev+1a2b3c4. It has the
+// ID returns what logs and saved plans record about this build, such as 0.11.0-dev+1a2b3c4. It has the
 // commit because two builds with the same number may do different things.
 func ID() string {
 	if commit := Commit(); commit != "" {
@@ -85,7 +86,7 @@ func ID() string {
 }
 
 // Name returns what a message calls a version that a log or a plan has recorded. Up to 0.3.0, releases
-// recorded no number but the go command's pseudo-version, which ends with the commit. Releases 0.4.0 to 0.9.0
+// recorded no number but the go command's pseudo-version, which ends with the commit. Releases 0.4.0 to 0.10.0
 // recorded their number followed by -dev, + and the commit.
 func Name(recorded string) string {
 	commit := firstCommit(recorded[strings.LastIndexAny(recorded, "-+")+1:])

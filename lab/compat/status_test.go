@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -69,5 +70,26 @@ func TestObservations(t *testing.T) {
 
 		u.want(3, u.now, "check"+allMasters)
 		u.want(0, u.now, "status")
+	})
+}
+
+// TestRetiredCluster drops a cluster with the command that the release prints. It must stay dropped until its next check.
+func TestRetiredCluster(t *testing.T) {
+	eachReleaseSince(t, "0.10.0", func(u *upgrade) {
+		const inventory = "box/inventory.yaml"
+		u.sandbox("--try")
+		u.want(3, u.old, "check"+allMasters)
+		hosts := u.take(inventory)
+		drop := regexp.MustCompile(`if retired +(.*)`).FindStringSubmatch(u.want(3, u.old, "status").stdout)
+		require.NotNil(u, drop)
+		require.Contains(u, u.run(u.now, "status").stdout, drop[1])
+
+		_, err := tool(u.dir, "sh", "-c", drop[1])
+		require.NoError(u, err)
+		require.NotContains(u, u.run(u.now, "status").stdout, inventory)
+
+		u.write(inventory, hosts)
+		u.want(3, u.now, "check"+allMasters)
+		require.Contains(u, u.want(3, u.now, "status").stdout, inventory)
 	})
 }
