@@ -76,3 +76,23 @@ func TestOldVersionsOfFetchedFiles(t *testing.T) {
 		require.Equal(u, before, u.tree("fetched"))
 	})
 }
+
+// TestRecordOfFilesThatAreLeftOut rolls back a command that has renamed one key and overwritten another. The backup has
+// neither, so only the release's record tells of them.
+func TestRecordOfFilesThatAreLeftOut(t *testing.T) {
+	eachReleaseSince(t, "0.10.0", func(u *upgrade) {
+		u.write("m1/etc/site/ca.key", "the CA key")
+		u.write("m1/etc/site/sa.key", "the other key")
+		run := u.releaseRuns(`
+  - {id: backup, action: backup-dir, with: {src: /etc/site, dest: /var/backups/site, leave_out: [ca.key, sa.key]}}
+  - id: command
+    action: run-command
+    with:
+      argv: [sh, -ec, "cd ` + u.path("m1/etc/site") + `; mv ca.key ca.old; cp sa.key sa.old; echo new >sa.key"]
+      harmless: true
+`)
+		require.Contains(u, u.want(3, u.now, "rollback --yes "+run).stdout, "/etc/site/ca.key (it is gone)")
+		require.Equal(u, "the CA key", read(u, u.path("m1/etc/site/ca.old")))
+		require.Equal(u, "the other key", read(u, u.path("m1/etc/site/sa.old")))
+	})
+}

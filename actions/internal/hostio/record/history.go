@@ -26,8 +26,8 @@ type History struct {
 	Conflict      bool // Somebody else has changed the entry since the last change.
 	EditedBetween bool // Somebody else has changed the entry between two changes, and Want is their version.
 
-	// Holds is the path of a file that the backup leaves out, and that a command may have moved here. Want is then what
-	// that command has left.
+	// Holds is the path of a file that the backup leaves out, and that a step may have moved or copied here. Want is
+	// then what that step has left.
 	Holds string
 
 	takesAttributes bool // The ACL, the extended attributes and the label come from Source.
@@ -44,7 +44,7 @@ func Histories(ctx context.Context, p engine.Probe, changes []Change) ([]History
 	if err != nil {
 		return nil, err
 	}
-	if changes, err = withoutReturned(ctx, p, changes); err != nil {
+	if changes, err = withHolders(ctx, p, changes, now); err != nil {
 		return nil, err
 	}
 	var copies []string

@@ -11,8 +11,9 @@ import (
 	"certbook/engine"
 )
 
-// No rollback can restore a file that the backup leaves out, such as the key of a CA. If a command renames or packs
-// such a file, the result looks like a new file of that command. A rollback must not remove it.
+// No rollback can restore a file that the backup leaves out, such as the key of a CA. If a command renames, copies or
+// packs such a file, the result looks like a new file of that command. A rollback must not remove it while the
+// file is not back.
 
 // Departure says that a file which the backup leaves out has gone from its path during a command.
 type Departure struct {
@@ -66,7 +67,8 @@ func (b *watchedBackup) readLeftOut(ctx context.Context, p engine.Probe) (map[st
 }
 
 // findHolders returns those of the differing entries that may hold a file which the backup leaves out, by path.
-// A renamed file is known by its inode. If a file that leave_out names has just vanished, any new file may hold it.
+// A renamed file is known by its inode. If the content of a file that leave_out names has just vanished, any new file
+// may hold it. [withHolders] finds the exact copies.
 func (b *watchedBackup) findHolders(
 	ctx context.Context, p engine.Probe, before map[string]Found, differing []Found,
 ) (map[string]Departure, error) {
@@ -76,36 +78,76 @@ func (b *watchedBackup) findHolders(
 	}
 	now, err := b.readLeftOut(ctx, p)
 	for _, name := range slices.Sorted(maps.Keys(b.LeftOut)) {
-		successor := now[name].Inode.Number
-		if successor == b.LeftOut[name] {
+		hasItsInode := func(e Found) bool { return e.Kind == File && e.Inode.Number == b.LeftOut[name] }
+		hasItsContent := func(e Found) bool { return e.Kind == File && e.Content == b.Unsaved[name].Content }
+		if staysInPlace := hasItsInode(now[name]) && (hasItsContent(now[name]) || !b.isNamed(name)); staysInPlace {
 			continue
 		}
-		hasItsInode := func(e Found) bool { return e.Kind == File && e.Inode.Number == b.LeftOut[name] }
-		hasVanished := b.isNamed(name) && successor == "" && !slices.ContainsFunc(differing, hasItsInode)
+		isKept := hasItsContent(now[name]) || slices.ContainsFunc(differing, hasItsContent)
+		hasVanished := b.isNamed(name) && !isKept && !slices.ContainsFunc(differing, hasItsInode)
 		for _, entry := range differing {
 			isNew := entry.Kind == File && before[entry.Path].Kind != File
 			if hasItsInode(entry) || hasVanished && isNew {
-				holders[entry.Path] = Departure{Path: name, Successor: successor}
+				holders[entry.Path] = Departure{Path: name, Successor: now[name].Inode.Number}
 			}
 		}
 	}
 	return holders, err
 }
 
-// withoutReturned returns changes without the departures of the files that are back, as after the undo of the command.
-func withoutReturned(ctx context.Context, p engine.Probe, changes []Change) ([]Change, error) {
-	var paths []string
+// withHolders returns changes in which only those entries hold a file that the rollback has to leave. A file may be
+// back, as after the undo of the command. And any step may have made the copy of a file that a later command has
+// overwritten.
+func withHolders(ctx context.Context, p engine.Probe, changes []Change, now present) ([]Change, error) {
+	originals, err := readOriginals(ctx, p, changes)
+	if err != nil {
+		return nil, err
+	}
+	paths := slices.Collect(maps.Keys(originals))
 	for _, c := range changes {
 		if c.Holds.Path != "" {
 			paths = append(paths, c.Holds.Path)
 		}
 	}
 	found, err := Read(ctx, p, paths...)
+	lost := map[string]string{} // It has the path of each content that is no longer there.
+	for name, content := range originals {
+		if found[name].Content != content {
+			lost[content] = name
+		}
+	}
 	changes = slices.Clone(changes)
 	for i, c := range changes {
-		if now := found[c.Holds.Path]; now.Kind == File && now.Inode.Number != c.Holds.Successor {
+		file := found[c.Holds.Path]
+		isBack := file.Kind == File && file.Inode.Number != c.Holds.Successor
+		if original, isHashed := originals[c.Holds.Path]; isHashed {
+			isBack = file.Content == original
+		}
+		if isBack {
 			changes[i].Holds = Departure{}
+		}
+		if copied := lost[now.of(c).Content]; copied != "" && copied != now.of(c).Path {
+			changes[i].Holds.Path = copied
 		}
 	}
 	return changes, err
+}
+
+// readOriginals returns by path the hashes of the left-out files that commands have changed in the runs of some
+// changes. Each is the hash from before the first command.
+func readOriginals(ctx context.Context, p engine.Probe, changes []Change) (map[string]string, error) {
+	stepsOfRuns := map[string]bool{}
+	for _, c := range changes {
+		stepsOfRuns[path.Join(Pattern(path.Dir(c.Dir)), "*")] = true
+	}
+	notes, err := readNotes(ctx, p, slices.Sorted(maps.Keys(stepsOfRuns))...)
+	originals := map[string]string{}
+	for _, note := range notes {
+		for name, old := range note.Unsaved {
+			if isHashed := old.Kind == File && !strings.Contains(old.Content, " "); isHashed {
+				originals[name] = old.Content
+			}
+		}
+	}
+	return originals, err
 }

@@ -44,14 +44,14 @@ func (w *watch) noteLeftOut(ctx context.Context, g *guard) error {
 	return appendTo(ctx, w.host, g.dir+byCommand+w.id, leftOutFile, string(note)+"\n"+Change{Name: "/"}.lines())
 }
 
-// Unrestorable returns a finding for each command after which files that the backup leaves out are still not as they
-// were. steps is a pattern for the directories of steps.
-func Unrestorable(ctx context.Context, p engine.Probe, steps string) (findings []engine.Finding, _ error) {
-	ended, killed := path.Join(steps+byCommand+"*", leftOutFile), path.Join(steps+watching+"*", watchedFile)
-	notes, err := readBackups(ctx, p, ended, killed)
-	if err != nil {
-		return nil, err
+// readNotes returns the notes of the commands, the oldest first. steps has patterns for the directories of steps.
+func readNotes(ctx context.Context, p engine.Probe, steps ...string) ([]Backup, error) {
+	var patterns []string
+	for _, step := range steps {
+		ended, killed := path.Join(step+byCommand+"*", leftOutFile), path.Join(step+watching+"*", watchedFile)
+		patterns = append(patterns, ended, killed)
 	}
+	notes, err := readBackups(ctx, p, patterns...)
 	slices.SortStableFunc(notes, func(a, b Backup) int { return cmp.Compare(a.order, b.order) })
 	earlier := map[string]Entry{} // Only the state before the first command counts.
 	for _, note := range notes {
@@ -59,6 +59,18 @@ func Unrestorable(ctx context.Context, p engine.Probe, steps string) (findings [
 			delete(note.Unsaved, name)
 		}
 		maps.Copy(earlier, note.Unsaved)
+	}
+	return notes, err
+}
+
+// Unrestorable returns a finding for each command after which files that the backup leaves out are still not as they
+// were. steps is a pattern for the directories of steps.
+func Unrestorable(ctx context.Context, p engine.Probe, steps string) (findings []engine.Finding, _ error) {
+	notes, err := readNotes(ctx, p, steps)
+	if err != nil {
+		return nil, err
+	}
+	for _, note := range notes {
 		names, err := note.changedUnsaved(ctx, p)
 		if err != nil {
 			return nil, err

@@ -256,6 +256,11 @@ func TestAFileThatIsLeftOutIsNotLost(t *testing.T) {
 		"/srv/first":     {"mv ca.key first", "mv first second"},
 		"/srv/moved/key": {"mv tmp moved"},
 		"/srv/ca.key":    {"mv ca.key away", "mv away ca.key"},
+
+		"/srv/ca.key.old": {"cp ca.key ca.key.old; echo new >ca.key"},
+		"/srv/earlier":    {"cp ca.key earlier", "echo new >ca.key"},
+		"/srv/dir/key":    {"mkdir dir; cp ca.key dir/key", "rm ca.key"},
+		"/srv/oldest":     {"mv ca.key oldest; echo new >ca.key", "echo newer >new; mv new ca.key"},
 	} {
 		s := newSite(t, "/srv/other")
 		s.put("/srv/ca.key", "key")
@@ -272,6 +277,28 @@ func TestAFileThatIsLeftOutIsNotLost(t *testing.T) {
 		} else {
 			require.ErrorContains(t, err, stays+", because it may be all that is left of /srv/")
 		}
+	}
+}
+
+func TestACopyOnlyStaysWhileTheFileThatIsLeftOutIsLost(t *testing.T) {
+	for script, isLost := range map[string]bool{
+		"cp ca.key copy": false,
+		"cp ca.key copy; echo new >ca.key; cat copy >ca.key": false,
+		"cp ca.key copy; echo new >ca.key":                   true,
+		"gzip <ca.key >copy; echo new >ca.key":               true,
+		"gzip <ca.key >copy; echo new >new; mv new ca.key":   true,
+	} {
+		s := newSite(t, "/srv/other")
+		s.put("/srv/ca.key", "key")
+		backup, _ := s.backUp("**/ca.key")
+		s.command(func() { s.shell(script) })
+		if isLost {
+			require.ErrorContains(t, backup.Revert(t.Context(), s.host), "all that is left of /srv/ca.key", script)
+			require.FileExists(t, s.at("/srv/copy"), script)
+			s.shell("printf key >ca.key; chmod 600 ca.key")
+		}
+		require.NoError(t, backup.Revert(t.Context(), s.host), script)
+		require.NoFileExists(t, s.at("/srv/copy"), script)
 	}
 }
 
