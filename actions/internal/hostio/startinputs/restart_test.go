@@ -71,6 +71,22 @@ func TestRandomDamage(t *testing.T) {
 	}
 }
 
+// TestLinksThatLeadNowhere expects the same of root and of other users, except where those cannot look.
+func TestLinksThatLeadNowhere(t *testing.T) {
+	s := newSite(t)
+	restart := s.apiServer("", "--token-auth-file=/site/link")
+	require.NoError(t, os.Mkdir(s.at("closed"), 0))
+	require.NoError(t, os.Symlink("closed/dir", s.at("detour")))
+	isRoot := os.Getuid() == 0
+	for target, isMissing := range map[string]bool{
+		"gone": true, s.at("gone/too"): true, "link": true, "closed/file": isRoot, "detour/file": isRoot,
+	} {
+		s.remove("link")
+		require.NoError(t, os.Symlink(target, s.at("link")))
+		require.Equal(t, isMissing, s.check(restart) != nil, target)
+	}
+}
+
 func TestWhatIsNotRefused(t *testing.T) {
 	s := newSite(t)
 	restart := s.apiServer("", "--audit-policy-file=/site/audit.yaml")
