@@ -1,11 +1,11 @@
 package kube
 
 import (
-	"maps"
 	"path"
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/process"
 	"certbook/actions/kube/input"
 )
 
@@ -18,13 +18,7 @@ const etcdctlCert = "ETCDCTL_CERT"
 func (l Layout) etcdUnit(name string) (Manifest, bool) {
 	m, ok := l.unit(name)
 	m.Component = Etcd
-	var out Args
-	for _, name := range slices.Sorted(maps.Keys(m.variables)) {
-		if flag, is := strings.CutPrefix(name, "ETCD_"); is {
-			out = append(out, "--"+strings.ReplaceAll(strings.ToLower(flag), "_", "-")+"="+m.variables[name])
-		}
-	}
-	m.Args = append(out, m.Args...)
+	m.Args = append(process.EtcdFlags(m.variables), m.Args...)
 	if file := m.Args.Value("config-file"); file != "" {
 		m.environment = append(m.environment, file)
 		if settings := etcdConfiguration(l.data(file)); settings != nil { // With this file, etcd ignores its flags and variables.

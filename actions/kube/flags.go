@@ -100,12 +100,12 @@ func cutFlag(word, name string) (after string, ok bool) {
 // maxWords is the maximum number of arguments; the rest of a command line is ignored.
 const maxWords = unitfile.MaxWords
 
-// environmentArgs collects the flags in a systemd unit, a drop-in or an environment file such
-// as kubeadm-flags.env: KEY="--a=b --c=d" lines, Environment= and ExecStart= lines.
+// environmentArgs collects the flags in the lines of a systemd unit, a drop-in or an environment file
+// such as kubeadm-flags.env: KEY="--a=b --c=d" lines, Environment= and ExecStart= lines.
 // References to variables are ignored.
-func environmentArgs(data []byte) Args {
+func environmentArgs(lines iter.Seq[string]) Args {
 	var args Args
-	for line := range unitfile.Lines(data) {
+	for line := range lines {
 		words := flagsOfLine(line)
 		if len(args)+len(words) > maxWords {
 			break

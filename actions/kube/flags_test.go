@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"certbook/actions/internal/model/unitfile"
 )
 
 // TestArgs reads flags in all forms that Go programs accept.
@@ -30,11 +32,13 @@ func TestEnvironmentFilesOnlyGiveFlagsAndTheirValues(t *testing.T) {
 		"A=--a $B C= --b":    {"--a", "--b"},
 		"=--a --b=--not-one": {"--a", "--b=--not-one"},
 	} {
-		require.Equal(t, want, environmentArgs([]byte(line)), line)
+		require.Equal(t, want, flagsOfUnit(line), line)
 	}
 }
 
 func TestTheFlagsOfEnvironmentFilesAreLimited(t *testing.T) {
-	require.Len(t, environmentArgs([]byte(strings.Repeat("-a\n", maxWords+1))), maxWords)
-	require.Len(t, environmentArgs([]byte(strings.Repeat("-a\n", maxWords-1)+"-b -c\n-d")), maxWords-1, "nothing is read after a line that is too long")
+	require.Len(t, flagsOfUnit(strings.Repeat("-a\n", maxWords+1)), maxWords)
+	require.Len(t, flagsOfUnit(strings.Repeat("-a\n", maxWords-1)+"-b -c\n-d"), maxWords-1, "nothing is read after a line that is too long")
 }
+
+func flagsOfUnit(text string) Args { return environmentArgs(unitfile.Lines([]byte(text))) }

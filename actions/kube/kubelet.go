@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"gopkg.in/yaml.v3"
-
 	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/process"
+	"certbook/actions/internal/model/unitfile"
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/schema/display"
@@ -45,27 +45,27 @@ const nodePrefix = catalog.NodePrefix
 // readKubelet reads the kubelet's configuration. Flags override configuration files, and those override the defaults.
 func (l Layout) readKubelet() Kubelet {
 	args := l.kubeletArgs()
+	settings := process.ReadKubelet(args, l.matching)
 	k := Kubelet{
-		Args:       args,
-		Config:     args.absolutePath("config", "/var/lib/kubelet/config.yaml"),
-		Kubeconfig: args.absolutePath("kubeconfig", ConfigDir+"/kubelet.conf"),
-		PKI:        args.absolutePath("cert-dir", DefaultKubeletPKI),
+		Args:               args,
+		Config:             settings.ConfigFile,
+		Kubeconfig:         args.absolutePath("kubeconfig", ConfigDir+"/kubelet.conf"),
+		PKI:                args.absolutePath("cert-dir", DefaultKubeletPKI),
+		Endpoint:           settings.RuntimeEndpointInFiles(),
+		ManifestsDir:       settings.PathInFiles("staticPodPath"),
+		ServerTLSBootstrap: settings.IsOn("rotate-server-certificates", "serverTLSBootstrap", false),
+		SwapAllowed:        settings.AllowsSwap(),
 	}
-	config := l.kubeletConfiguration(k)
-	k.Endpoint = config.value("containerRuntimeEndpoint")
-	k.ManifestsDir = k.fromConfig(config.value("staticPodPath"))
-	if file := cmp.Or(args.Value("tls-cert-file"), k.fromConfig(config.value("tlsCertFile"))); file != "" {
+	if file := cmp.Or(args.Value("tls-cert-file"), settings.PathInFiles("tlsCertFile")); file != "" {
 		k.ServingCert = path.Clean(file)
 	}
-	k.ServerTLSBootstrap = args.IsOn("rotate-server-certificates", config.isOn("serverTLSBootstrap", false))
-	k.SwapAllowed = !args.IsOn("fail-swap-on", config.isOn("failSwapOn", true))
 
-	address := cmp.Or(args.Value("address"), config.value("address"))
-	port := decimal(cmp.Or(args.Value("port"), config.value("port"), "10250"))
+	address := settings.Text("address", "address")
+	port := decimal(cmp.Or(settings.Text("port", "port"), "10250"))
 	k.Address = net.JoinHostPort(reachable(address), port)
 
-	healthAddress := cmp.Or(args.Value("healthz-bind-address"), config.value("healthzBindAddress"), "127.0.0.1")
-	healthPort := decimal(cmp.Or(args.Value("healthz-port"), config.value("healthzPort"), "10248"))
+	healthAddress := cmp.Or(settings.Text("healthz-bind-address", "healthzBindAddress"), "127.0.0.1")
+	healthPort := decimal(cmp.Or(settings.Text("healthz-port", "healthzPort"), "10248"))
 	if healthPort != "0" {
 		k.HealthURL = "http://" + net.JoinHostPort(reachable(healthAddress), healthPort) + "/healthz"
 	}
@@ -75,49 +75,12 @@ func (l Layout) readKubelet() Kubelet {
 	return k
 }
 
-// fromConfig returns the path that a setting names. The kubelet looks for a relative one beside its configuration file.
-func (k Kubelet) fromConfig(file string) string {
-	if file == "" || path.IsAbs(file) {
-		return file
-	}
-	return path.Join(path.Dir(k.Config), file)
-}
-
 // decimal returns a number, which flags and YAML may write as 10_250 or 0x0, in its usual form.
 func decimal(text string) string {
 	if number, err := strconv.ParseInt(text, 0, 32); err == nil {
 		return strconv.FormatInt(number, 10)
 	}
 	return text
-}
-
-// configFiles are the parsed configuration files of a kubelet, in the order in which it reads them.
-type configFiles []*yaml.Node
-
-// kubeletConfiguration parses the kubelet's configuration files, and leaves out the damaged ones.
-func (l Layout) kubeletConfiguration(k Kubelet) (files configFiles) {
-	for _, file := range append([]string{k.Config, "/var/lib/kubelet/instance-config.yaml"}, l.dropIns(k)...) {
-		if root, err := input.ParseRecent(l.data(file)); err == nil {
-			files = append(files, root)
-		}
-	}
-	return files
-}
-
-// value returns a setting from the last file that has it, or "".
-func (files configFiles) value(setting string) (value string) {
-	for _, root := range files {
-		value = cmp.Or(input.Text(root, setting), value)
-	}
-	return value
-}
-
-// isOn returns a Boolean setting from the last file that has it, or fallback.
-func (files configFiles) isOn(setting string, fallback bool) bool {
-	for _, root := range files {
-		fallback = input.Bool(root, fallback, setting)
-	}
-	return fallback
 }
 
 // kubeletArgs returns the flags with which systemd starts the kubelet. There, a variable in an environment file
@@ -133,11 +96,11 @@ func (l Layout) kubeletArgs() Args {
 	for _, f := range l.files {
 		switch {
 		case strings.Contains(f.Path, "/systemd/system/kubelet.service"):
-			ofUnit = append(ofUnit, environmentArgs(f.Data)...)
+			ofUnit = append(ofUnit, environmentArgs(unitfile.Lines(f.Data))...)
 		case f.Path == kubeadmFlags:
-			ofKubeadm = append(ofKubeadm, environmentArgs(f.Data)...)
+			ofKubeadm = append(ofKubeadm, environmentArgs(unitfile.Assignments(f.Data))...)
 		case slices.Contains(siteFlags, f.Path):
-			ofSite = append(ofSite, environmentArgs(f.Data)...)
+			ofSite = append(ofSite, environmentArgs(unitfile.Assignments(f.Data))...)
 		}
 	}
 	return slices.Concat(ofUnit, ofKubeadm, ofSite)
@@ -164,29 +127,7 @@ func (l Layout) findClientCertificate(k *Kubelet) {
 
 // DropInPattern returns the pattern of the drop-in files for the kubelet's configuration, or
 // "".
-func (k Kubelet) DropInPattern() string {
-	dir := k.Args.Value("config-dir")
-	if !path.IsAbs(dir) {
-		return ""
-	}
-	return path.Join(dir, "*.conf")
-}
-
-// dropIns returns the drop-in files of the kubelet's configuration, in the order in which it reads them.
-func (l Layout) dropIns(k Kubelet) []string {
-	pattern := k.DropInPattern()
-	if pattern == "" {
-		return nil
-	}
-	var files []string
-	for _, f := range l.files {
-		if covered(f.Path, []string{pattern}) {
-			files = append(files, f.Path)
-		}
-	}
-	slices.Sort(files)
-	return files
-}
+func (k Kubelet) DropInPattern() string { return process.KubeletDropIns(k.Args) }
 
 // currentPEM is the link that the kubelet updates when it rotates its client certificate.
 const currentPEM = "kubelet-client-current.pem"

@@ -295,7 +295,7 @@ ExecStart=
 ExecStart=/usr/bin/kubelet $KUBELET_KUBECONFIG_ARGS --fail-swap-on $KUBELET_EXTRA_ARGS
 ExecStop=/bin/true --node-ip 10.0.0.1
 `
-	args := environmentArgs([]byte(unit))
+	args := flagsOfUnit(unit)
 	require.Equal(t, "/etc/kubernetes/kubelet.conf", args.Value("kubeconfig"))
 	require.Equal(t, "/var/lib/kubelet/config.yaml", args.Value("config"))
 	require.Equal(t, "10.0.0.1", args.Value("node-ip"))
@@ -315,7 +315,7 @@ ExecStop=/bin/true --node-ip 10.0.0.1
 		`Environment='KUBELET_EXTRA_ARGS=--v=2 --container-runtime-endpoint="` + want + `"'`,
 		`ExecStart=/usr/bin/kubelet "--container-runtime-endpoint" '` + want + `' --v=2`,
 	} {
-		args := environmentArgs([]byte(line))
+		args := flagsOfUnit(line)
 		require.Equal(t, want, args.Value("container-runtime-endpoint"), line)
 		require.Equal(t, "2", args.Value("v"), line)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/process"
 	"certbook/actions/internal/model/unitfile"
 	"certbook/actions/kube/input"
 
@@ -46,14 +47,11 @@ type Manifest struct {
 	HostPaths   []string // paths that the pod mounts from the host, sorted
 
 	probes      map[string]httpProbe // livenessProbe, readinessProbe, startupProbe
-	mounts      []mount              // of the container
+	mounts      process.Mounts       // of the container
 	program     string               // of a unit
 	environment []string             // environment files of a unit
 	variables   map[string]string    // environment variables of a unit
 }
-
-// mount is a directory or file of the host that is mounted in a container.
-type mount struct{ at, from string }
 
 type httpProbe struct{ scheme, host, port, path string }
 
@@ -93,56 +91,31 @@ func ParseManifest(file string, data []byte) (Manifest, error) {
 	m.Args = commandArgs(input.Texts(c, "command"), input.Texts(c, "args"))
 	expandVariables(m.Args, c)
 	m.probes = httpProbes(c)
-	m.HostPaths, m.mounts = hostMounts(root, c)
+	m.HostPaths, m.mounts = hostPathsOf(root), process.MountsOf(root, c)
 	return m, nil
 }
 
-// hostMounts returns the paths that a pod mounts from the host, sorted, and where one of its containers sees them.
-func hostMounts(pod, container *yaml.Node) (hostPaths []string, mounts []mount) {
-	pathOfVolume := map[string]string{}
+// hostPathsOf returns the paths that a pod mounts from the host, sorted.
+func hostPathsOf(pod *yaml.Node) (hostPaths []string) {
 	for _, volume := range input.Items(pod, "spec", "volumes") {
 		if hostPath := input.Text(volume, "hostPath", "path"); hostPath != "" {
-			pathOfVolume[input.Text(volume, "name")] = path.Clean(hostPath)
 			hostPaths = append(hostPaths, path.Clean(hostPath))
 		}
 	}
 	slices.Sort(hostPaths)
-	for _, entry := range input.Items(container, "volumeMounts") {
-		if from := pathOfVolume[input.Text(entry, "name")]; from != "" {
-			mounts = append(mounts, mount{at: path.Clean(input.Text(entry, "mountPath")), from: path.Join(from, input.Text(entry, "subPath"))})
-		}
-	}
-	return hostPaths, mounts
+	return hostPaths
 }
 
-// onHost returns the path on the host of a file in the container.
+// onHost returns the path on the host of a file in the container. A file that is not mounted from there keeps its path,
+// as do those of a unit.
 func (m Manifest) onHost(file string) string {
-	file = path.Clean(file)
-	innermost := mount{}
-	for _, v := range m.mounts {
-		if below(file, v.at) && len(v.at) > len(innermost.at) {
-			innermost = v
-		}
-	}
-	if innermost.from == innermost.at && path.IsAbs(file) { // kubeadm mounts everything at its own path.
-		return file
-	}
-	return path.Join("/", innermost.from, strings.TrimPrefix(file, innermost.at))
+	return cmp.Or(m.mounts.OnHost(file), path.Join("/", file))
 }
 
 // mountsAlone reports whether a single file is mounted in the container: if it is replaced by a
 // rename, the process still sees the old one.
 func (m Manifest) mountsAlone(file string) bool {
-	return slices.ContainsFunc(m.mounts, func(v mount) bool { return v.at == path.Clean(file) })
-}
-
-// below reports whether file is dir, or in dir.
-func below(file, dir string) bool {
-	if dir == "/" {
-		return true
-	}
-	rest, hasPrefix := strings.CutPrefix(file, dir)
-	return hasPrefix && (rest == "" || rest[0] == '/')
+	return slices.ContainsFunc(m.mounts, func(v process.Mount) bool { return v.At == path.Clean(file) })
 }
 
 // mainContainer returns the container with the first of the names that any has, or else the first container.
@@ -222,7 +195,7 @@ func httpProbes(c *yaml.Node) map[string]httpProbe {
 // Mounts reports whether the pod mounts file, or a directory that contains it, from the
 // host.
 func (m Manifest) Mounts(file string) bool {
-	return slices.ContainsFunc(m.HostPaths, func(p string) bool { return below(file, p) })
+	return slices.ContainsFunc(m.HostPaths, func(p string) bool { return process.IsWithin(file, p) })
 }
 
 // Version returns the version in the image's tag, for example

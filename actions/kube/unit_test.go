@@ -81,7 +81,7 @@ func TestAUnitIsReadAsSystemdReadsIt(t *testing.T) {
 		"comments and empty lines":      {map[string]string{unit: envFile, "/env": "#A=1\n\n;A=2\nA=3\nA"}, Args{"3"}},
 		"quotes around a value":         {map[string]string{unit: envFile, "/env": "A = 'x'"}, Args{"x"}},
 		"an empty value in quotes":      {map[string]string{unit: envFile, "/env": `A=""`}, Args{""}},
-		"a single quote":                {map[string]string{unit: envFile, "/env": `A="`}, Args{`"`}},
+		"a single quote":                {map[string]string{unit: envFile, "/env": `A="`}, Args{""}},
 		"two different quotes":          {map[string]string{unit: envFile, "/env": `A="x'`}, Args{`"x'`}},
 		"equal ends are no quotes":      {map[string]string{unit: envFile, "/env": "A=aba"}, Args{"aba"}},
 		"an empty setting resets files": {map[string]string{unit: envFile + "\nEnvironmentFile=", "/env": "A=x"}, Args{""}},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/process"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
@@ -86,7 +87,7 @@ func (l Layout) unmanagedFiles() []Cert {
 	}
 	c.addCopies()
 	for _, f := range l.files {
-		isAmongCertificates := f.Path != l.CertificatesDir && below(f.Path, l.CertificatesDir)
+		isAmongCertificates := f.Path != l.CertificatesDir && process.IsWithin(f.Path, l.CertificatesDir)
 		if isKubeconfig(f.Path) || isAmongCertificates {
 			c.add(f.Path, "", "")
 		}

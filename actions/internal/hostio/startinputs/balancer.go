@@ -41,5 +41,5 @@ func startsLikeAShell(s unitfile.Service) bool {
 	isOtherProgram := func(command string) bool { return programOf(command) != programOf(s.Start) }
 	mayHoldInputs := func(mountPoint string) bool { return !strings.HasSuffix(mountPoint, "/dev/log") }
 	hasOwnFiles := slices.ContainsFunc(s.StartPre, isOtherProgram) || slices.ContainsFunc(s.MountPoints, mayHoldInputs)
-	return !hasOwnFiles && s.User == "" && s.WorkingDirectory == "" && isLiteral(s.Command())
+	return !hasOwnFiles && s.User == "" && s.WorkingDirectory == "" && isLiteral(s)
 }

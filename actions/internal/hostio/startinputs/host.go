@@ -2,13 +2,13 @@ package startinputs
 
 import (
 	"context"
-	"path"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"certbook/actions/internal/hostio/inrun"
+	model "certbook/actions/internal/model/process"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/lazy"
@@ -41,7 +41,7 @@ func newHost(ctx context.Context, p engine.Probe, r Restart) *host {
 // runWrites reports whether an earlier step writes a path, or something above or below it.
 func (h *host) runWrites(file string) bool {
 	isRelated := func(written string) bool {
-		return written != "" && (isWithin(file, written) || isWithin(written, file))
+		return written != "" && (model.IsWithin(file, written) || model.IsWithin(written, file))
 	}
 	return slices.ContainsFunc(h.runChanges, func(c engine.Change) bool {
 		return isRelated(c.Path) || slices.ContainsFunc(c.Also, isRelated)
@@ -52,10 +52,6 @@ func (h *host) runWrites(file string) bool {
 func (h *host) isPending(file string) bool {
 	surveyed, _ := h.restart.Node.Layout.File(file) // The survey knows where a link leads.
 	return h.isPlan && (surveyed.Pending || h.runWrites(file))
-}
-
-func isWithin(file, dir string) bool {
-	return strings.HasPrefix(path.Clean(file)+"/", strings.TrimSuffix(path.Clean(dir), "/")+"/")
 }
 
 // read returns the content of a file without its secrets, and whether that is known.
@@ -69,6 +65,26 @@ func (h *host) read(ctx context.Context, name string) (data []byte, ok bool) {
 		file = kube.File(files[0])
 	}
 	return file.Data, file.Err == "" && !file.Pending && !h.isPending(name)
+}
+
+// reader reads the files of a process for package process.
+type reader struct {
+	probe engine.Probe
+
+	// isIncomplete is set once a file could not be read, or an earlier step of a plan would write it.
+	isIncomplete bool
+}
+
+func (r *reader) in(ctx context.Context) model.Reader {
+	return func(patterns ...string) (files []model.File) {
+		found, err := r.probe.ReadFiles(ctx, patterns...)
+		r.isIncomplete = r.isIncomplete || err != nil
+		for _, file := range found {
+			r.isIncomplete = r.isIncomplete || file.Err != "" || file.Pending
+			files = append(files, model.File{Path: file.Path, Data: file.Data})
+		}
+		return files
+	}
 }
 
 // These are kinds of paths, as stat.sh prints them.

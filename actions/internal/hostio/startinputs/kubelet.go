@@ -8,8 +8,9 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/startup"
+	model "certbook/actions/internal/model/process"
+	"certbook/actions/internal/model/unitfile"
 	"certbook/actions/kube"
-	document "certbook/actions/kube/input"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -18,34 +19,15 @@ import (
 
 const kubelet = "kubelet"
 
-// kubeletConfig has the configuration files of a kubelet, in the order in which it reads them.
-type kubeletConfig []engine.File
-
-func (h *host) readKubeletConfig(ctx context.Context, args kube.Args) kubeletConfig {
-	patterns := []string{args.Value("config"), kube.Kubelet{Args: args}.DropInPattern()}
-	patterns = slices.DeleteFunc(patterns, func(pattern string) bool { return !path.IsAbs(pattern) })
-	if len(patterns) == 0 {
-		return nil
-	}
-	files, _ := h.probe.ReadFiles(ctx, patterns...) // What cannot be read has no settings.
-	return files
-}
-
-// setting returns a value from the last file that has it, or fallback.
-func (c kubeletConfig) setting(key, fallback string) string {
-	for _, file := range c {
-		if root, _ := document.ParseRecent(file.Data); document.Get(root, key) != nil {
-			fallback = document.Text(root, key)
-		}
-	}
-	return fallback
-}
-
 // examineKubelet examines the inputs of the kubelet's unit, and what only a kubelet needs.
-func (p *process) examineKubelet(ctx context.Context, programFile string, inputs []input, loaded loadedUnit) {
-	config := p.readKubeletConfig(ctx, p.args)
-	for _, file := range config {
-		inputs = append(inputs, input{path: file.Path, namedBy: "--config-dir", format: typedConfig})
+func (p *process) examineKubelet(ctx context.Context, s unitfile.Service, inputs []input, loaded loadedUnit) {
+	programFile := programOf(s.Command()[0])
+	settings := model.ReadKubelet(p.args, (&reader{probe: p.probe}).in(ctx))
+	hasConfig := p.args.Value("config") != "" && len(settings.Files) > 0
+	if hasConfig {
+		for _, file := range settings.Files {
+			inputs = append(inputs, input{path: file, namedBy: "--config-dir", format: typedConfig})
+		}
 	}
 	if p.canBootstrap(ctx) {
 		inputs = slices.DeleteFunc(inputs, func(in input) bool { return in.namedBy == "--kubeconfig" })
@@ -60,11 +42,11 @@ func (p *process) examineKubelet(ctx context.Context, programFile string, inputs
 	if startsKubeletItself {
 		p.examineLostFlags(loaded)
 	}
-	if len(p.obstacles) == 0 && p.hasNewInput {
+	if len(p.obstacles) == 0 && p.hasNewInput && isLiteral(s) {
 		p.tryKubelet(ctx, programFile, inputs)
 	}
-	if len(p.obstacles) == 0 && len(config) > 0 && (p.hasNewInput || loaded.get("Swap") != "") {
-		p.examineSettings(ctx, config, loaded)
+	if len(p.obstacles) == 0 && hasConfig && (p.hasNewInput || loaded.get("Swap") != "") {
+		p.examineSettings(ctx, settings, loaded)
 	}
 }
 
@@ -109,13 +91,13 @@ func (p *process) examineLostFlags(loaded loadedUnit) {
 }
 
 // examineSettings looks for valid settings that do not fit the host.
-func (p *process) examineSettings(ctx context.Context, config kubeletConfig, loaded loadedUnit) {
+func (p *process) examineSettings(ctx context.Context, settings model.Kubelet, loaded loadedUnit) {
 	layout, err := node.Survey(ctx, p.probe)
 	if err != nil {
 		return
 	}
-	configFile := config[0].Path
-	if loaded.get("Swap") != "" && !layout.Kubelet.SwapAllowed {
+	configFile := settings.ConfigFile
+	if loaded.get("Swap") != "" && !settings.AllowsSwap() {
 		p.refuse(display.Message("swap is enabled"),
 			display.Message("run 'swapoff -a' and remove the swap from /etc/fstab, or set failSwapOn: false in %s",
 				configFile))
@@ -123,7 +105,7 @@ func (p *process) examineSettings(ctx context.Context, config kubeletConfig, loa
 	hasStaticPods := slices.ContainsFunc(layout.Pods.Manifests, func(m kube.Manifest) bool {
 		return m.Unit == "" && slices.Contains(kube.Components(), m.Component)
 	})
-	if hasStaticPods && cmp.Or(p.args.Value("pod-manifest-path"), config.setting("staticPodPath", "")) == "" {
+	if hasStaticPods && settings.Text("pod-manifest-path", "staticPodPath") == "" {
 		p.refuse(display.Message("%s has no staticPodPath, and without it the kubelet stops the control plane",
 			configFile),
 			display.Message("set staticPodPath: %s in %s", layout.ManifestsDir, configFile))
@@ -133,7 +115,7 @@ func (p *process) examineSettings(ctx context.Context, config kubeletConfig, loa
 			p.refuse(display.Message("%s (%s) %s", runtime.Socket(), runtime.From, display.Message("is missing")),
 				display.Message("start the container runtime, or correct the kubelet's setting"))
 		}
-		p.obstacles = append(p.obstacles, p.missingResolvConf(ctx, resolvConfOf(p.args, config))...)
+		p.obstacles = append(p.obstacles, p.missingResolvConf(ctx, settings.ResolvConf())...)
 	}
 }
 
@@ -147,7 +129,7 @@ var (
 
 // tryKubelet has the installed kubelet judge its flags and its configuration.
 func (p *process) tryKubelet(ctx context.Context, programFile string, inputs []input) {
-	if path.Base(programFile) != kubelet || !isLiteral(p.args) {
+	if path.Base(programFile) != kubelet {
 		return
 	}
 	argv := append([]string{programFile}, p.args...)

@@ -13,6 +13,7 @@ import (
 
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/kubeapi"
+	model "certbook/actions/internal/model/process"
 	"certbook/actions/kube"
 	"certbook/actions/kube/cri"
 	document "certbook/actions/kube/input"
@@ -33,10 +34,10 @@ func (p *process) examinePod(ctx context.Context, m kube.Manifest, running cri.C
 	if i < 0 {
 		return
 	}
-	mounts := mountsOf(pod, containers[i])
-	p.started, p.args, p.onHost = running.StartedAt, m.Args, mounts.onHost
+	mounts := model.MountsOf(pod, containers[i])
+	p.started, p.args, p.onHost = running.StartedAt, m.Args, mounts.OnHost
 	p.restartCommand = stopCommand(p.restart.Node.Runtime, running)
-	inputs := append(p.inputsOfFlags(), mounts.inputs(m.Path)...)
+	inputs := append(p.inputsOfFlags(), inputsOfMounts(mounts, m.Path)...)
 	if kubeapi.Simulated(p.probe) { // A directory has neither images nor a kubelet.
 		if len(mounts) == 0 { // The components of the sandbox read the files of their host.
 			p.onHost = path.Clean
@@ -81,55 +82,20 @@ func stopCommand(runtime node.Containers, c cri.Container) string {
 	return engine.Command{Argv: argv}.Line()
 }
 
-// mount is a volume of a container. from is "" unless it is a hostPath.
-type mount struct{ at, from, hostPathType string }
-
-type mounts []mount
-
-func mountsOf(pod, container *yaml.Node) (list mounts) {
-	hostPaths := map[string]*yaml.Node{}
-	for _, volume := range document.Items(pod, "spec", "volumes") {
-		hostPaths[document.Text(volume, "name")] = document.Get(volume, "hostPath")
-	}
-	for _, entry := range document.Items(container, "volumeMounts") {
-		m := mount{at: path.Clean(document.Text(entry, "mountPath"))}
-		if hostPath := hostPaths[document.Text(entry, "name")]; hostPath != nil {
-			m.from = path.Join(document.Text(hostPath, "path"), document.Text(entry, "subPath"))
-			m.hostPathType = document.Text(hostPath, "type")
-		}
-		list = append(list, m)
-	}
-	return list
-}
-
-// onHost implements [process.onHost].
-func (list mounts) onHost(file string) string {
-	var innermost mount
-	for _, m := range list {
-		if isWithin(file, m.at) && len(m.at) > len(innermost.at) {
-			innermost = m
-		}
-	}
-	if !path.IsAbs(innermost.from) {
-		return ""
-	}
-	return path.Join(innermost.from, strings.TrimPrefix(path.Clean(file), innermost.at))
-}
-
-// inputs returns the mounts that must exist. The kubelet or the runtime creates the others as empty ones, which does
-// not help if the process expects a configuration file.
-func (list mounts) inputs(manifest string) (inputs []input) {
-	for _, m := range list {
-		in := input{path: m.at, namedBy: display.Message("a hostPath in %s", manifest), format: anyPath}
-		isCreated := m.hostPathType == "" || strings.HasSuffix(m.hostPathType, "OrCreate")
-		if isCreated && !isConfigFile(m.from) {
+// inputsOfMounts returns the mounts that must exist. The kubelet or the runtime creates the others as empty ones, which
+// does not help if the process expects a configuration file.
+func inputsOfMounts(mounts model.Mounts, manifest string) (inputs []input) {
+	for _, m := range mounts {
+		in := input{path: m.At, namedBy: display.Message("a hostPath in %s", manifest), format: anyPath}
+		isCreated := m.HostPathType == "" || strings.HasSuffix(m.HostPathType, "OrCreate")
+		if isCreated && !isConfigFile(m.From) {
 			continue
 		}
 		if isCreated {
 			in.need = presumed
 		}
 		// A mounted file may also be a log or a socket, which changes all the time.
-		in.changesRoutinely = isKubeadmsKubeconfig(m.from) || !isConfigFile(m.from)
+		in.changesRoutinely = isKubeadmsKubeconfig(m.From) || !isConfigFile(m.From)
 		inputs = append(inputs, in)
 	}
 	return inputs
@@ -150,23 +116,19 @@ func (h *host) obstaclesToContainers(ctx context.Context) []obstacle {
 		}}
 	}
 
-	config := h.readKubeletConfig(ctx, layout.Kubelet.Args)
-	isPending := func(f engine.File) bool { return f.Pending }
-	isNew := func(f engine.File) bool { return f.ChangeTime.After(unit.Started) }
+	files := reader{probe: h.probe}
+	settings := model.ReadKubelet(layout.Kubelet.Args, files.in(ctx))
+	isNew := func(file string) bool {
+		surveyed, _ := layout.File(file)
+		return surveyed.ChangeTime.After(unit.Started)
+	}
 	switch {
-	case wouldBeRestarted && slices.ContainsFunc(config, isPending):
+	case wouldBeRestarted && files.isIncomplete:
 		return nil
-	case !wouldBeRestarted && (len(config) == 0 || slices.ContainsFunc(config, isNew)):
+	case !wouldBeRestarted && (len(settings.Files) == 0 || slices.ContainsFunc(settings.Files, isNew)):
 		return h.missingResolvConf(ctx, h.loadedResolvConf(ctx))
 	}
-	return h.missingResolvConf(ctx, resolvConfOf(layout.Kubelet.Args, config))
-}
-
-func resolvConfOf(args kube.Args, config kubeletConfig) string {
-	if file, isSet := args.Get("resolv-conf"); isSet {
-		return file
-	}
-	return config.setting("resolvConf", "/etc/resolv.conf")
+	return h.missingResolvConf(ctx, settings.ResolvConf())
 }
 
 // loadedResolvConf asks the running kubelet for its resolvConf. It returns "" if there is no answer.

@@ -3,12 +3,12 @@ package startinputs
 import (
 	"cmp"
 	"context"
-	"maps"
 	"path"
 	"slices"
 	"strings"
 
 	"certbook/actions/internal/hostio/kubeapi"
+	model "certbook/actions/internal/model/process"
 	"certbook/actions/internal/model/unitfile"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -67,13 +67,16 @@ func (p *process) examineUnit(ctx context.Context, name string) {
 		return
 	}
 
-	p.args = slices.Concat(command[1:], flagsInVariables(p.name, service.Variables, command[1:]))
+	p.args = command[1:]
+	if p.name == kube.Etcd {
+		p.args = append(model.EtcdFlags(service.Variables), p.args...)
+	}
 	if p.restart.OnlyReloads {
 		p.testConfig(ctx, service)
 		return
 	}
 	p.onHost = func(file string) string {
-		if slices.ContainsFunc(service.MountPoints, func(dir string) bool { return isWithin(file, dir) }) {
+		if slices.ContainsFunc(service.MountPoints, func(dir string) bool { return model.IsWithin(file, dir) }) {
 			return ""
 		}
 		return path.Clean(file)
@@ -83,7 +86,7 @@ func (p *process) examineUnit(ctx context.Context, name string) {
 		if turnsSwapOff := strings.Contains(strings.Join(service.StartPre, " "), "swapoff"); turnsSwapOff {
 			delete(loaded, "Swap")
 		}
-		p.examineKubelet(ctx, programOf(command[0]), inputs, loaded)
+		p.examineKubelet(ctx, service, inputs, loaded)
 	} else {
 		p.examineInputs(ctx, inputs)
 		p.testConfig(ctx, service)
@@ -95,72 +98,30 @@ func (p *process) examineUnit(ctx context.Context, name string) {
 func (p *process) readDefinition(
 	ctx context.Context, loaded loadedUnit,
 ) (s unitfile.Service, inputs []input, isKnown bool) {
-	files, err := p.unitFiles(ctx, loaded)
-	if err != nil {
-		return s, nil, false
+	unit := model.Unit{
+		Name:          loaded.get("Id"),
+		LoadedFile:    loaded.get("FragmentPath"),
+		LoadedDropIns: strings.Fields(loaded.get("DropInPaths")),
 	}
-	if len(files) == 0 {
-		unitFile := input{path: loaded.get("FragmentPath"), namedBy: display.Message("its unit"), format: anyFile}
-		return s, []input{unitFile}, false
+	files := reader{probe: p.probe}
+	s, unitFiles := unit.Read(files.in(ctx))
+	if len(unitFiles) == 0 {
+		return s, []input{{path: unit.LoadedFile, namedBy: display.Message("its unit"), format: anyFile}}, false
 	}
-	for _, file := range files {
-		s.Read(file.Data)
-		inputs = append(inputs, input{
-			path: file.Path, namedBy: display.Message("its unit"), format: anyFile, need: optional,
-		})
+	for _, file := range unitFiles {
+		inputs = append(inputs, input{path: file, namedBy: display.Message("its unit"), format: anyFile, need: optional})
 	}
-	isUnknown := func(f engine.File) bool { return f.Err != "" || f.Pending }
-	if slices.ContainsFunc(files, isUnknown) {
-		return s, inputs, false
-	}
-
-	var patterns []string
+	isKnown = !files.isIncomplete
 	for _, file := range s.EnvironmentFiles {
 		in := input{path: file.Path, namedBy: "EnvironmentFile", format: anyFile}
 		if isPattern := strings.ContainsAny(file.Path, "*?["); file.IsOptional || isPattern {
 			in.format, in.need = anyPath, optional
 		}
-		inputs, patterns = append(inputs, in), append(patterns, file.Path)
+		inputs = append(inputs, in)
+		hasSpecifier := strings.Contains(file.Path, "%")
+		isKnown = isKnown && !hasSpecifier
 	}
-	if len(patterns) == 0 {
-		return s, inputs, true
-	}
-	files, err = p.probe.ReadFiles(ctx, patterns...)
-	for _, file := range files {
-		s.ReadEnvironment(file.Data)
-	}
-	hasSpecifier := strings.Contains(strings.Join(patterns, ""), "%")
-	return s, inputs, err == nil && !hasSpecifier && !slices.ContainsFunc(files, isUnknown)
-}
-
-// unitFiles returns the unit file, and then its drop-ins in the order of their names. A file hides those with the same
-// name in later directories. The result is empty if there is no unit file.
-func (p *process) unitFiles(ctx context.Context, loaded loadedUnit) ([]engine.File, error) {
-	fragment := loaded.get("FragmentPath")
-	var patterns []string
-	for _, dir := range unitfile.Dirs {
-		if !strings.Contains(fragment, "/systemd/system/") { // The unit is generated, transient, or a user's.
-			dir = path.Dir(fragment)
-		}
-		patterns = append(patterns, path.Join(dir, path.Base(fragment)), path.Join(dir, loaded.get("Id")+".d/*.conf"))
-	}
-	patterns = slices.Concat(patterns, []string{fragment}, strings.Fields(loaded.get("DropInPaths")))
-	found, err := p.probe.ReadFiles(ctx, patterns...)
-
-	byName := map[string]engine.File{}
-	for _, file := range slices.Backward(found) {
-		byName[path.Base(file.Path)] = file
-	}
-	unitFile, exists := byName[path.Base(fragment)]
-	if !exists {
-		return nil, err
-	}
-	delete(byName, path.Base(fragment))
-	files := []engine.File{unitFile}
-	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		files = append(files, byName[name])
-	}
-	return files, err
+	return s, inputs, isKnown
 }
 
 // inputsOfCommands returns the programs of a service, its working directory, and the files in its arguments.
@@ -188,28 +149,13 @@ func (p *process) inputsOfCommands(s unitfile.Service) []input {
 	return inputs
 }
 
-// isLiteral reports whether systemd would pass some arguments as they are, and none has lost a secret.
-func isLiteral(args []string) bool {
-	line := strings.Join(args, " ")
-	return !strings.ContainsAny(line, `%\`) && !strings.Contains(line, redacted)
+// isLiteral reports whether systemd would pass the arguments of a service as they are, and none has lost a secret.
+func isLiteral(s unitfile.Service) bool {
+	command := s.Command()
+	return s.IsLiteral(command) && !strings.Contains(strings.Join(command, " "), redacted)
 }
 
 // programOf returns the program in a command of a unit, without the prefixes of systemd.
 func programOf(command string) string {
 	return strings.TrimLeft(cmp.Or(unitfile.Words(command)...), "-@+!:")
-}
-
-// flagsInVariables returns the flags that etcd takes from variables such as ETCD_CERT_FILE, in addition to args.
-func flagsInVariables(name string, variables map[string]string, args kube.Args) (flags []string) {
-	if name != kube.Etcd {
-		return nil
-	}
-	for _, variable := range slices.Sorted(maps.Keys(variables)) {
-		suffix, isFlag := strings.CutPrefix(variable, "ETCD_")
-		flag := strings.ReplaceAll(strings.ToLower(suffix), "_", "-")
-		if isFlag && args.Value(flag) == "" {
-			flags = append(flags, "--"+flag+"="+variables[variable])
-		}
-	}
-	return flags
 }

@@ -2,6 +2,7 @@
 package unitfile
 
 import (
+	"iter"
 	"os"
 	"path"
 	"slices"
@@ -31,7 +32,8 @@ type Service struct {
 	User             string
 	MountPoints      []string // Below these paths, the service sees other files than the host does.
 
-	expanded int // total size of expanded variables
+	expanded   int      // total size of expanded variables
+	specifiers []string // such as %H, from the command and the variables of the unit files
 }
 
 // EnvironmentFile is a file with variables for a service.
@@ -47,9 +49,9 @@ func (s *Service) Read(data []byte) {
 		value = strings.TrimSpace(value)
 		switch strings.TrimSpace(key) {
 		case "ExecStart":
-			s.Start = value // An empty value resets the command.
+			s.Start = s.withPercentSigns(value) // An empty value resets the command.
 		case "Environment":
-			for _, word := range Words(value) {
+			for _, word := range Words(s.withPercentSigns(value)) {
 				s.set(word)
 			}
 		case "EnvironmentFile":
@@ -79,14 +81,35 @@ func (s *Service) Read(data []byte) {
 	}
 }
 
-// assignment matches a variable in an environment file. A value in quotes may have several lines.
-var assignment = lazy.Regexp(`(?m)^\w+[ \t]*=[ \t]*(?:"[^"]*"$|'[^']*'$|.*)`)
+// specifier matches what systemd replaces in a unit file, but not in an environment file. Before any other character,
+// a percent sign stands for itself.
+var specifier = lazy.Regexp(`%[%A-Za-z0-9]`)
+
+// withPercentSigns replaces each %% in a setting by a percent sign, and notes the specifiers.
+func (s *Service) withPercentSigns(value string) string {
+	return specifier().ReplaceAllStringFunc(value, func(found string) string {
+		if found == "%%" {
+			return "%"
+		}
+		if !slices.Contains(s.specifiers, found) {
+			s.specifiers = append(s.specifiers, found)
+		}
+		return found
+	})
+}
+
+// IsLiteral reports whether systemd passes these words of the command as they are. It replaces specifiers and escapes,
+// which this package leaves alone.
+func (s *Service) IsLiteral(words []string) bool {
+	line := strings.Join(words, " ")
+	isInLine := func(text string) bool { return strings.Contains(line, text) }
+	return !isInLine(`\`) && !slices.ContainsFunc(s.specifiers, isInLine)
+}
 
 // ReadEnvironment applies the variables of an environment file.
 func (s *Service) ReadEnvironment(data []byte) {
-	text := strings.Join(slices.Collect(Lines(data)), "\n")
-	for _, variable := range assignment().FindAllString(text, -1) {
-		s.set(variable)
+	for assignment := range Assignments(data) {
+		s.set(assignment)
 	}
 }
 
@@ -99,19 +122,7 @@ func (s *Service) set(assignment string) {
 	if s.Variables == nil {
 		s.Variables = map[string]string{}
 	}
-	s.Variables[strings.TrimSpace(name)] = unquote(strings.TrimSpace(value))
-}
-
-// unquote removes one pair of single or double quotes around a value.
-func unquote(value string) string {
-	if len(value) < 2 {
-		return value
-	}
-	first, last := value[0], value[len(value)-1]
-	if isQuote(rune(first)) && first == last {
-		return value[1 : len(value)-1]
-	}
-	return value
+	s.Variables[strings.TrimSpace(name)] = value
 }
 
 func isQuote(r rune) bool { return r == '"' || r == '\'' }
@@ -140,23 +151,14 @@ func (s *Service) value(name string) string {
 	return value
 }
 
-// Lines returns the lines of a unit or environment file without comments. Continuation
-// lines are joined.
-func Lines(data []byte) func(yield func(string) bool) {
-	text := strings.ReplaceAll(input.Bounded(data), "\\\n", " ")
-	return func(yield func(string) bool) {
-		for line := range strings.Lines(text) {
-			line = strings.TrimSpace(line)
-			isComment := strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";")
-			if line == "" || isComment {
-				continue
-			}
-			if !yield(line) {
-				return
-			}
-		}
-	}
+// Lines returns the lines of a unit file without comments. A backslash at the end of a line stands for a space, and
+// joins that line with the next one that is no comment.
+func Lines(data []byte) iter.Seq[string] {
+	text := comment().ReplaceAllString(strings.ReplaceAll(input.Bounded(data), "\r\n", "\n"), "")
+	return strings.Lines(strings.NewReplacer(`\\`, `\\`, "\\\n", " ").Replace(text))
 }
+
+var comment = lazy.Regexp(`(?m)^[ \t]*[#;].*\n?`)
 
 // Words splits a line at spaces outside quotes, and removes the quotes.
 func Words(line string) []string {
