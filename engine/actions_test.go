@@ -307,6 +307,7 @@ func registry() engine.Registry {
 		"odd":     {New: func(engine.Workspace) engine.Action { return &oddAction{} }},
 		"panic":   {New: func(engine.Workspace) engine.Action { return &panicAction{} }},
 		"keep":    {New: func(engine.Workspace) engine.Action { return &keepAction{} }, Outputs: seen{}},
+		"restart": {New: func(engine.Workspace) engine.Action { return &restartAction{} }, Outputs: seen{}, OnlyRestarts: true},
 		"say":     {New: func(engine.Workspace) engine.Action { return &sayAction{} }},
 	}
 }

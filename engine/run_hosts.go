@@ -30,7 +30,8 @@ type hostState struct {
 	findings  []actionFinding
 	due       time.Time // when a run will next have something to do
 
-	areRestartsChecked bool // The run has looked ahead to all restarts on the host.
+	areRestartsChecked bool         // The run has looked ahead to all restarts on the host.
+	refusedIn          *PlannedPlay // A step of this play was refused on the host before it began.
 
 	firstStates map[string]map[string]string // by step: see stateKeeper
 

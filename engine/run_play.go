@@ -34,22 +34,27 @@ func (x *execution) play(ctx context.Context, p *PlannedPlay) bool {
 		return false
 	}
 	x.observed.note(x.hosts)
-	failed := 0
+	failed := x.refusalsIn(p)
 	for _, batch := range p.Batches {
 		x.regainRunLocks(ctx)
 		if x.halted(ctx) {
 			return false
 		}
 		failed += x.batch(ctx, p, batch)
-		if failed > p.maxFailures && p.continues() {
-			x.tooManyFailures = display.Errorf("play %s: %d of %d hosts have failed; max_failures is %d",
-				p.Name, failed, len(p.Hosts()), p.maxFailures)
-		}
-		if failed > p.maxFailures || ctx.Err() != nil {
+		if !x.tolerates(p, failed) || ctx.Err() != nil {
 			return false
 		}
 	}
 	return true
+}
+
+// tolerates reports whether a play goes on after so many of its hosts have failed. If not, it notes why the run ends.
+func (x *execution) tolerates(p *PlannedPlay, failed int) bool {
+	if failed > p.maxFailures && p.continues() {
+		x.tooManyFailures = display.Errorf("play %s: %d of %d hosts have failed; max_failures is %d",
+			p.Name, failed, len(p.Hosts()), p.maxFailures)
+	}
+	return failed <= p.maxFailures
 }
 
 // batch runs a play on a batch of hosts, and returns how many of them have failed. All hosts finish a step

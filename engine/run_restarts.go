@@ -14,6 +14,10 @@ import (
 // No rollback can undo a restart, so a step does not stop a process that would not start again. The engine asks the
 // step's action twice: on all hosts before the run changes any, and again just before the step's Apply.
 
+// overrulingVariable lets an operator overrule such a refusal. The actions that restart read it, so it works with every
+// playbook, whether that declares it or not.
+const overrulingVariable = "restart_anyway"
+
 // preparation gets what a restart needs. See [startChecker].
 type preparation = func(context.Context, Host) error
 
@@ -57,8 +61,8 @@ func (p PlannedPlay) acts() bool {
 	})
 }
 
-// checkAllRestarts fails each host on which the remaining plays would stop a process that does not start again. If
-// there is none, it prepares the restarts. It reports whether the run goes on.
+// checkAllRestarts fails each host on which the remaining plays would stop a process that does not start again. If the
+// run goes on despite those, it prepares the restarts on the other hosts. It reports whether the run goes on.
 //
 // What a run restarts may depend on what its first plays find. So it looks again before each play, until it has seen
 // all restarts of a host, or has begun to change that host.
@@ -79,13 +83,13 @@ func (x *execution) checkAllRestarts(ctx context.Context, plays []PlannedPlay) b
 		if h.err != nil || h.areRestartsChecked {
 			return
 		}
-		restarts, sawAll := foreseeRestarts(ctx, x.stepsUpToLastRestart(plays, h))
+		restarts, sawAll := foreseeRestarts(ctx, &plays[0], x.stepsUpToLastRestart(plays, h))
 		h.areRestartsChecked = sawAll
 		mu.Lock()
 		defer mu.Unlock()
 		toPrepare[h.name] = restarts
 	})
-	if x.failures(names) == 0 && !x.plan.Run.Plan {
+	if x.toleratesRefusals(plays) && !x.plan.Run.Plan {
 		x.forEachHost(names, func(h *hostState) {
 			for _, restart := range toPrepare[h.name] {
 				if err := restart.step.prepare(ctx, restart.prepare); err != nil {
@@ -95,7 +99,33 @@ func (x *execution) checkAllRestarts(ctx context.Context, plays []PlannedPlay) b
 			}
 		})
 	}
-	return x.failures(names) == 0
+	return x.toleratesRefusals(plays)
+}
+
+// toleratesRefusals reports whether each play goes on without the hosts that it has lost to refusals.
+func (x *execution) toleratesRefusals(plays []PlannedPlay) bool {
+	for i := range plays {
+		if p := &plays[i]; !x.tolerates(p, x.refusalsIn(p)) {
+			return false
+		}
+	}
+	return true
+}
+
+// refusalsIn returns on how many hosts a step of a play was refused before it began.
+func (x *execution) refusalsIn(p *PlannedPlay) (hosts int) {
+	for _, h := range x.hosts {
+		if h.refusedIn == p {
+			hosts++
+		}
+	}
+	return hosts
+}
+
+// waitsForItsPlay reports whether the step is not refused yet, while next is the play that begins. A play that goes on
+// after a failure only loses its host when it begins, because the plays before it must not lose that host.
+func (s *stepRun) waitsForItsPlay(next *PlannedPlay) bool {
+	return s.play != next && s.play.continues()
 }
 
 // changesHost reports whether the step has changed its host, or may do so according to a plan.
@@ -149,7 +179,9 @@ func (s *PlannedStep) startChecker(host string) startChecker {
 
 // foreseeRestarts asks the steps of one host what they would do, and fails the host if a restart would be refused.
 // Otherwise it returns the restarts that have to be prepared.
-func foreseeRestarts(ctx context.Context, steps []*stepRun) (restarts []foreseenRestart, sawAll bool) {
+func foreseeRestarts(
+	ctx context.Context, next *PlannedPlay, steps []*stepRun,
+) (restarts []foreseenRestart, sawAll bool) {
 	if len(steps) == 0 {
 		return nil, true
 	}
@@ -167,7 +199,7 @@ func foreseeRestarts(ctx context.Context, steps []*stepRun) (restarts []foreseen
 		err := f.check(ctx, s)
 		result := f.result(s)
 		isDecidedInItsTurn := s.step.Warns || s.step.Once // Its failure is tolerated, or its host is not known yet.
-		if s.step.startChecker(s.h.name) != nil && !isDecidedInItsTurn {
+		if s.step.startChecker(s.h.name) != nil && !isDecidedInItsTurn && !s.waitsForItsPlay(next) {
 			prepare, refused := f.checkStart(ctx, s, err)
 			if refused != nil {
 				s.refuse(ctx, refused)
@@ -182,7 +214,7 @@ func foreseeRestarts(ctx context.Context, steps []*stepRun) (restarts []foreseen
 			return restarts, false // Only the run can tell what the later steps will find.
 		}
 	}
-	return restarts, true
+	return restarts, !slices.ContainsFunc(steps, func(s *stepRun) bool { return s.waitsForItsPlay(next) })
 }
 
 // doubtsAnyStart reports whether something that the later steps may restart needs a closer look. On most days nothing
@@ -226,7 +258,7 @@ func (s *stepRun) refuse(ctx context.Context, err error) {
 		return
 	}
 	s.noteFailure()
-	s.h.err = hostError{withLabel(s.step.ID, err)}
+	s.h.err, s.h.refusedIn = hostError{withLabel(s.step.ID, err)}, s.play
 	s.h.outcome = OutcomeUnchanged
 	if s.h.dirty { // An earlier attempt has changed the host.
 		s.h.outcome = OutcomePartial
