@@ -145,7 +145,7 @@ type builder struct {
 }
 
 func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*placedStep) *builder {
-	readOutsidePlays := map[string]bool{}
+	readOutsidePlays := map[string]bool{overrulingVariable: true}
 	b := &builder{
 		Compiler: c,
 		playbook: playbook,

@@ -191,6 +191,8 @@ func (c unusedCheck) plays() {
 			}
 			if other := c.firstPlayReading(name); other != "" {
 				c.errs.Add(value.Pos(), "variable %q is not used in play %q, only in play %q", name, play.Name.Value, other)
+			} else if name == overrulingVariable {
+				c.errs.Add(value.Pos(), "variable %q has no effect in a play; set it for the whole playbook", name)
 			} else if !c.isUsed(name) {
 				c.errs.Add(value.Pos(), "variable %q is not used%s", name, c.advice(name))
 			}

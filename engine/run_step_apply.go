@@ -210,7 +210,7 @@ func (s *stepRun) logIntent(ctx context.Context, changes []Change) error {
 		return err
 	}
 	s.intent = changes
-	var warnings []string
+	warnings := s.warnings // A refusal that was overruled must be in the log even if the run is killed.
 	for _, c := range changes {
 		warnings = withNew(warnings, c.Warnings)
 	}

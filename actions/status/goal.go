@@ -66,6 +66,9 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	case isNewRun && leavesNothing && wayOut.Text != "":
 		g.finish, g.needsFix = again(origin.Invocation, scope, wayOut.Set.List()...).After(wayOut.Text), false
 	}
+	if assignment := overrulingAssignment(rep); assignment != "" {
+		g.instead = g.overruling(assignment, origin, scope)
+	}
 	g.finish.BreakLock = g.finish.BreakLock || origin.BreakLock && g.finish.Verb == advice.VerbRun
 	if g.instead.Command() == g.finish.Command() {
 		g.instead = advice.Advice{}
@@ -163,6 +166,34 @@ func wayOutOf(err error) advice.Advice {
 		return known.WayOut()
 	}
 	return advice.Advice{}
+}
+
+// overrulingAssignment returns the assignment that overrules the refused restarts on all hosts of a run, or "".
+func overrulingAssignment(rep *engine.Report) string {
+	var variable string
+	var all []string
+	for _, name := range rep.Order {
+		var refusal interface{ Overruling() (string, []string) }
+		if errors.As(rep.Hosts[name].Err, &refusal) {
+			own, ids := refusal.Overruling()
+			variable, all = own, union(all, ids...)
+		}
+	}
+	if variable == "" {
+		return ""
+	}
+	return advice.List(variable, all...)
+}
+
+// overruling returns the command that reaches the goal with an assignment which overrules its refusals. A resumed run
+// takes no variables, so a new run has to take its place.
+func (g goal) overruling(assignment string, origin engine.Origin, scope advice.Scope) advice.Advice {
+	command := again(origin.Invocation, scope, assignment)
+	command.BreakLock = origin.BreakLock || g.finish.Verb == advice.VerbResume
+	if g.finish.Verb == advice.VerbRollback || g.finish.Verb == advice.VerbRepair {
+		command = withVariables(g.finish, advice.Advice{Set: advice.Join(assignment)})
+	}
+	return command.After(display.Message("or, if you are sure that the restarts are safe, overrule the refusal"))
 }
 
 // doneFlags returns --done for each step that a rollback has left, because it has no undo.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -216,6 +217,58 @@ func startsByHand(t *testing.T, component string, expectsFailure bool) bool {
 	require.NoError(t, onLastMaster(t, "restart_by_hand "+component))
 	return onLastMaster(t, fmt.Sprintf(`end=$(($(date +%%s) + %.f))
 until works %s; do [ $(date +%%s) -lt $end ]; sleep 1; done`, limit.Seconds(), component)) == nil
+}
+
+// TestOverruledRefusal renews a cluster with encrypted Secrets whose API servers cannot prove which config they have
+// loaded. The value that gets past a chown must not get past a new key.
+func TestOverruledRefusal(t *testing.T) {
+	onSite(t, cluster.Options{Version: "1.32.3", Masters: 3})
+	onAllMasters := func(script string) {
+		for _, n := range lab.Nodes {
+			shell(t, n, startInputTools+script)
+		}
+	}
+	renewal := []string{"--set", "force=true", "--set", "restart_all=true"}
+	isRefused := func() result {
+		before, running := footprint(t), containers(t)
+		r := play(t, renewal...)
+		t.Log(r.Error)
+		require.True(t, r.outcomeIsRefusal(), r.Error)
+		require.Equal(t, before, footprint(t))
+		require.Equal(t, running, containers(t))
+		return r
+	}
+
+	onAllMasters("chown -R root:root $K")
+	pasted := regexp.MustCompile(`export the Secrets.* --set '(restart_anyway=.*?)'`).FindStringSubmatch(isRefused().Error)
+	require.NotNil(t, pasted)
+	renewal = append(renewal, "--set", pasted[1])
+	before, running := footprint(t), containers(t)
+	succeeds(t, renewal...)
+	require.NotEqual(t, before, footprint(t))
+	require.NotEqual(t, running, containers(t))
+	onAllMasters("works kube-apiserver")
+
+	onAllMasters("write_encryption_config second")
+	require.Contains(t, isRefused().Error, "restart_anyway lacks the ID of this refusal")
+	onAllMasters("works kube-apiserver")
+}
+
+// TestRuntimeWithoutCRI renews after containerd has come back without its CRI plugin, on a node with crictl and on two
+// without.
+func TestRuntimeWithoutCRI(t *testing.T) {
+	const config = "/etc/containerd/config.toml"
+	on(t, cluster.Options{Masters: 3})
+	for _, n := range lab.Nodes {
+		shell(t, n, "cp "+config+` /root/config.toml; echo 'disabled_plugins = ["cri"]' >`+config+
+			"; systemctl restart containerd; touch /etc/kubernetes/kubelet.conf")
+		defer shell(t, n, "mv /root/config.toml "+config+"; systemctl restart containerd")
+	}
+	before := footprint(t)
+	r := play(t, "--set", "force=true")
+	require.True(t, r.outcomeIsRefusal(), r.Error)
+	require.Equal(t, len(lab.Nodes), strings.Count(r.Error, "containerd runs without its CRI plugin"), r.Error)
+	require.Equal(t, before, footprint(t))
 }
 
 // TestCauseOfAFailedStart restarts components that cannot work for reasons that no check foresees.

@@ -27,7 +27,7 @@ var mayReadMessages = map[string]string{
 	"engine/host/sudo.go":           "sudo",
 	"engine/notify/webhook.go":      "Microsoft Teams",
 
-	"actions/internal/hostio/startinputs/kubelet.go": "the kubelet",
+	"actions/internal/hostio/startinputs/kubelet_try.go": "the kubelet",
 
 	// Released formats have only the text.
 	"engine/log_message_parsing.go": "audit logs",

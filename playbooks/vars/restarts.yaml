@@ -19,3 +19,6 @@ vars:
   # The proof is made by TLS handshakes and the start times of processes. Leave
   # it enabled unless restart is none.
   verify_served: {default: true, about: Verify that the new certificates are in use.}
+
+  # Each ID stands for one component, one input and its content, so it never covers a later change.
+  restart_anyway: {default: [], about: "IDs of the refusals of a restart to overrule, as their errors print them. It works with every playbook."}

@@ -15,6 +15,7 @@ import (
 
 	"certbook/actions/node/nodetest"
 	"certbook/cmd/internal/clitest"
+	"certbook/schema/advice"
 )
 
 const siteConfig = "{apiVersion: v1, kind: Config, resources: [a]}"
@@ -85,6 +86,41 @@ func TestRestartIsCheckedAgainInItsTurn(t *testing.T) {
 	require.NotZero(t, code)
 	require.Contains(t, stdout+stderr, "is not valid YAML")
 	require.Equal(t, before, s.KubernetesFiles())
+}
+
+// TestARefusalIsOverruledWithItsAdvice has another encryption config on each of two masters, so each needs its own ID.
+func TestARefusalIsOverruledWithItsAdvice(t *testing.T) {
+	t.Parallel()
+	s, config := withSiteConfig(t, 24*time.Hour, "kube-apiserver", "--encryption-provider-config")
+	nodetest.Put(t, config, siteConfig+" # of m3", 0o600)
+	require.NoError(t, os.Chmod(s.Dir+"/m2/etc/site.yaml", 0o400))
+	before := s.KubernetesFiles()
+
+	require.NotContains(t, s.Ends(1, "plan", "--set", "restart_all=true"), "certbook run", "a plan advises no run")
+	refused := s.Ends(1, "run", "--yes", "--set", "restart_all=true")
+	require.Regexp(t, `export the Secrets .*; if you are sure .* --set 'restart_anyway=`, refused)
+	require.Equal(t, before, s.KubernetesFiles())
+	advised := regexp.MustCompile(`overrule the refusal: certbook (.*)`).FindStringSubmatch(refused)
+	require.NotNil(t, advised, refused)
+	code, stdout, _ := clitest.Certbook(t, append(advice.Words(advised[1]).List(), "--yes")...)
+	require.Zero(t, code)
+	require.NotEqual(t, before, s.KubernetesFiles())
+
+	ids := regexp.MustCompile(`kube-apiserver-[0-9a-f]{16}`).FindAllString(advised[1], -1)
+	require.Len(t, ids, 2)
+	run := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(stdout)
+	_, log, _ := clitest.Certbook(t, "audit", "show", run, "--run-dir", s.Runs)
+	for _, id := range ids {
+		require.Contains(t, log, id+" in restart_anyway overrules this refusal: the encryption config")
+	}
+
+	// The IDs can stay in the inventory, and work with a playbook that does not declare the variable.
+	nodetest.Put(t, s.Inventory,
+		nodetest.Text(t, s.Inventory)+"\nvars: {restart_anyway: ["+strings.Join(ids, ", ")+"]}\n", 0o600)
+	require.NoError(t, os.Chmod(config, 0o400))
+	require.Contains(t, s.Ends(0, "plan", "classic", "--set", "force=true"), "overrules this refusal")
+	nodetest.Put(t, config, siteConfig+" # with another key", 0o600)
+	require.Contains(t, s.Ends(1, "run", "--yes", "--set", "restart_all=true", "--set", "force=true"), "lacks the ID")
 }
 
 func TestRepairIsNotRefusedForAStartInput(t *testing.T) {

@@ -2,6 +2,7 @@ package nextstep
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions"
@@ -76,7 +77,9 @@ func (a Adviser) Next(end Ending, mayRetry bool) (lines []string) {
 // repeats reports whether some advice is to repeat, resume or undo the run with an ID.
 func (a Adviser) repeats(advised advice.Advice, id string) bool {
 	in := a.Origin.Invocation
-	isNew := func(assignment string) bool { return !slices.Contains(in.Set, assignment) }
+	isNew := func(assignment string) bool { // A run that only overrules a refusal is still the same run.
+		return !slices.Contains(in.Set, assignment) && !strings.HasPrefix(assignment, "restart_anyway=")
+	}
 	isSameRun := advised.Runs(in.Playbook) && advised.Limit == in.Limit
 	isAboutRun := advised.Run != "" && (advised.Run == id || advised.Run == a.Origin.Undoes)
 	return (isSameRun || isAboutRun) && !slices.ContainsFunc(advised.Set.List(), isNew)

@@ -10,10 +10,16 @@ import (
 	"certbook/actions/internal/model/unitfile"
 	"certbook/engine"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // testFlags has the flags with which the usual load balancers of a control plane test their configuration, and exit.
 var testFlags = map[string]string{"haproxy": "-c", "nginx": "-t"}
+
+var (
+	number      = lazy.Regexp(`\d+`) // An alert has the ID of its process, and may have the time.
+	pathInAlert = lazy.Regexp(`\B/[\w./-]+`)
+)
 
 // testConfig has a load balancer judge its own configuration.
 func (p *process) testConfig(ctx context.Context, s unitfile.Service) {
@@ -26,8 +32,14 @@ func (p *process) testConfig(ctx context.Context, s unitfile.Service) {
 	test := engine.Command{Argv: slices.Concat([]string{programFile}, p.args, []string{flag})}
 	out, _ := p.probe.Query(ctx, engine.Script("test the configuration of "+p.name, testConfigScript, test.Argv...))
 	if alert := startup.FirstAlert(string(out.Stdout)); alert != "" {
-		p.refuse(display.Message("it rejects its settings: %s", display.Verbatim(alert)),
-			display.Message("correct its configuration until this succeeds: %s", test.Line()))
+		// No flag needs to name the configuration, but the alert names the file with the mistake.
+		about := p.aboutSettings("rejected " + number().ReplaceAllString(alert, ""))
+		about.files = slices.Concat(about.files, pathInAlert().FindAllString(alert, -1))
+		p.refuse(ctx, obstacle{
+			about: about,
+			cause: display.Message("it rejects its settings: %s", display.Verbatim(alert)),
+			fix:   display.Message("correct its configuration until this succeeds: %s", test.Line()),
+		})
 	}
 }
 

@@ -1,7 +1,8 @@
 // Package startinputs finds out whether a running process would start again.
 //
 // The start inputs of a process are its program or image, its unit and environment files, and the files that its
-// flags, configuration and mounts name. A static pod also needs a kubelet that can create containers.
+// flags, configuration and mounts name. A kubelet also needs a container runtime that answers, and a static pod needs
+// both.
 //
 // The running process has proven the inputs that are as they were at its start, so only the others are examined:
 //
@@ -9,6 +10,7 @@
 //   - An input that has only changed is a warning, unless the run has changed it.
 //   - A changed encryption config refuses the restart, unless the API server has loaded it.
 //   - What cannot be determined is no reason to refuse.
+//   - An operator can overrule each refusal by its ID.
 //
 // An action describes what it is about to do as a [Restart]. Package startup explains a start that has failed anyway.
 package startinputs

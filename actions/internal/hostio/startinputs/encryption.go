@@ -20,15 +20,16 @@ func LosesKeys(ctx context.Context, p engine.Probe, layout kube.Layout) error {
 		return nil
 	}
 	n, _ := ReadNode(ctx, p) // The caller has just listed the containers, and reports such an error itself.
-	for _, found := range (Restart{Node: n, Components: []string{kube.APIServer}}).examine(ctx, p) {
-		if found.losesKeys != nil {
-			return found.losesKeys
+	processes := Restart{Node: n, Components: []string{kube.APIServer}}.examine(ctx, p)
+	for _, o := range obstaclesOf(processes) {
+		if o.losesKeys {
+			return processes[0].withWayThrough(o.err(), o.ids)
 		}
 	}
 	return nil
 }
 
-// examineEncryption sets losesKeys for a config that has changed, unless the API server has loaded it.
+// examineEncryption refuses a config that has changed, unless the API server has loaded it.
 func (p *process) examineEncryption(ctx context.Context, file string, found state) {
 	client := kubeapi.Admin(p.probe)
 	client.Server = kube.Manifest{Component: kube.APIServer, Args: p.args}.Server()
@@ -43,11 +44,14 @@ func (p *process) examineEncryption(ctx context.Context, file string, found stat
 	export := engine.Command{Argv: []string{
 		"kubectl", "--kubeconfig", kubeapi.AdminConf, "--server", client.Server, "get", "secrets", "-A", "-o", "yaml",
 	}}.Line() + ` >"$(mktemp /root/secrets-XXXXXX)"`
-	p.losesKeys = display.WithFix(
-		display.Errorf("the encryption config %s has changed since kube-apiserver has started; "+
+	p.refuse(ctx, obstacle{
+		losesKeys: true,
+		about:     subject{words: "encryption keys", files: []string{file}},
+		cause: display.Message("the encryption config %s has changed since kube-apiserver has started; "+
 			"if it lacks an old key, a restart makes the Secrets unreadable", display.Line(file)),
-		display.Message("export the Secrets on this node with '%s', make sure that the config has all old keys, "+
-			"and then restart kube-apiserver yourself with '%s'", export, p.restartCommand))
+		fix: display.Message("export the Secrets on this node with '%s', make sure that the config has all old keys, "+
+			"and then restart kube-apiserver yourself with '%s'", export, p.restartCommand),
+	})
 }
 
 // provesLoad reports whether the output of encryption.sh shows that the API server uses the present file. Since 1.34,

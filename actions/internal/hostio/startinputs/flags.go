@@ -60,7 +60,7 @@ func (p *process) inputsOfFlags() (inputs []input) {
 			provider := p.args.Value("cloud-provider")
 			format, isInput = anyFile, provider != "" && provider != "external"
 		}
-		if strings.HasPrefix(flag, "cluster-signing-") && slices.Contains(p.args.List("controllers"), "-csrsigning") {
+		if strings.HasPrefix(flag, "cluster-signing-") && !runsCSRSigner(p.args) {
 			isInput = false
 		}
 		if !isInput {
@@ -74,6 +74,22 @@ func (p *process) inputsOfFlags() (inputs []input) {
 		}
 	}
 	return inputs
+}
+
+// runsCSRSigner reports whether kube-controller-manager runs the controller that reads the CA key. That has two names.
+func runsCSRSigner(args kube.Args) bool {
+	controllers := allItems(args, "controllers")
+	for _, name := range []string{"csrsigning", "certificatesigningrequest-signing-controller"} {
+		if isOn := slices.Contains(controllers, name); isOn || slices.Contains(controllers, "-"+name) {
+			return isOn
+		}
+	}
+	return len(controllers) == 0 || slices.Contains(controllers, "*")
+}
+
+// allItems returns the items of a flag that takes a list, and whose repetitions add up.
+func allItems(args kube.Args, flag string) []string {
+	return strings.Fields(strings.ReplaceAll(strings.Join(args.All(flag), " "), ",", " "))
 }
 
 // isKubernetes reports whether the process is the kubelet, etcd or another part of the control plane.

@@ -2,6 +2,7 @@ package startinputs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"certbook/actions/kube"
 	document "certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"
@@ -174,35 +176,56 @@ func (p *process) filesNamedIn(ctx context.Context, in input, seenAs string) (na
 	if !ok {
 		return nil
 	}
-	add := func(file string, f format) {
+	add := func(file string, f format, n need) {
 		if file != "" {
 			named = append(named, input{
 				path: kubeconfig.Absolute(file, seenAs), namedBy: display.Message("named in %s", in.path),
-				format: f, need: in.need, changesRoutinely: f != yamlFile,
+				format: f, need: n, changesRoutinely: f != yamlFile,
 			})
 		}
+	}
+	addSettings := func(settings *yaml.Node, n need) {
+		forEachText(settings, func(key, value string) {
+			setting, namesFile := fileSettings[key]
+			if isReplaced := setting.replacedBy != "" && p.args.Value(setting.replacedBy) != ""; namesFile && !isReplaced {
+				add(value, setting.format, n)
+			}
+		})
 	}
 	if in.format == kubeconfigFile {
 		config, _ := kubeconfig.ParseKubeconfig(data) // A damaged file names none.
 		for _, ref := range config.FileRefs(seenAs) {
-			add(ref.Path, pemFile)
+			add(ref.Path, pemFile, in.need)
 		}
 		return named
 	}
 
 	root, _ := document.ParseRecent(data)
-	for _, admissionPlugin := range document.Items(root, "plugins") {
-		if document.Get(admissionPlugin, "configuration") == nil {
-			add(document.Text(admissionPlugin, "path"), yamlFile)
+	admissionPlugins := document.Items(root, "plugins")
+	if len(admissionPlugins) == 0 {
+		addSettings(root, in.need)
+	}
+	for _, plugin := range admissionPlugins {
+		n, isRead := needOfAdmissionPlugin(p.args, document.Text(plugin, "name"))
+		if embedded := document.Get(plugin, "configuration"); isRead && embedded != nil {
+			addSettings(embedded, cmp.Or(in.need, n))
+		} else if isRead {
+			add(document.Text(plugin, "path"), yamlFile, cmp.Or(in.need, n))
 		}
 	}
-	forEachText(root, func(key, value string) {
-		setting, namesFile := fileSettings[key]
-		if isReplaced := setting.replacedBy != "" && p.args.Value(setting.replacedBy) != ""; namesFile && !isReplaced {
-			add(value, setting.format)
-		}
-	})
 	return named
+}
+
+// offByDefault has the admission plugins that take a configuration, and that only a flag enables.
+var offByDefault = []string{"EventRateLimit", "ImagePolicyWebhook", "PodNodeSelector", "PodTolerationRestriction"}
+
+// needOfAdmissionPlugin says whether the API server needs the files of a plugin. It only reads those of enabled ones.
+func needOfAdmissionPlugin(args kube.Args, name string) (n need, isRead bool) {
+	if slices.Contains(allItems(args, "enable-admission-plugins"), name) {
+		return required, true
+	}
+	isOff := slices.Contains(offByDefault, name) || slices.Contains(allItems(args, "disable-admission-plugins"), name)
+	return presumed, !isOff // This version may not have the plugin.
 }
 
 // forEachText visits each key of a document whose value is a text.

@@ -23,6 +23,8 @@ type host struct {
 	runBegan   time.Time
 	runChanges []engine.Change
 
+	overruling overruling
+
 	// The first static pod that needs one of these reads it for all.
 	images           func() ([]image, error)
 	sandboxImage     func() string
@@ -32,6 +34,7 @@ type host struct {
 func newHost(ctx context.Context, p engine.Probe, r Restart) *host {
 	took, changes := inrun.SoFar(p)
 	h := &host{probe: p, restart: r, isPlan: inrun.IsPlan(p), runBegan: time.Now().Add(-took), runChanges: changes}
+	h.overruling = readOverruling(p)
 	h.images = sync.OnceValues(func() ([]image, error) { return h.listImages(ctx) })
 	h.sandboxImage = sync.OnceValue(func() string { return h.findSandboxImage(ctx) })
 	h.kubeletObstacles = sync.OnceValue(func() []obstacle { return h.obstaclesToContainers(ctx) })

@@ -10,6 +10,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	model "certbook/actions/internal/model/process"
 	"certbook/actions/kube"
 	document "certbook/actions/kube/input"
 	"certbook/actions/node"
@@ -74,7 +75,7 @@ func fullName(reference string) string {
 var imageName = lazy.Regexp(`^\w[\w./:@-]*$`)
 
 // examineImage examines an image of a static pod. runningID identifies the image of the running container, or is "".
-func (p *process) examineImage(reference, policy, runningID string) {
+func (p *process) examineImage(ctx context.Context, reference, policy, runningID string) {
 	images, err := p.images()
 	if err != nil || len(images) == 0 || !imageName().MatchString(reference) {
 		return
@@ -82,11 +83,14 @@ func (p *process) examineImage(reference, policy, runningID string) {
 	named := slices.DeleteFunc(slices.Clone(images), func(img image) bool { return !img.matches(reference) })
 	isMissing := len(named) == 0
 	isRunning := func(img image) bool { return img.matches(runningID) }
-	needed := pull{runtime: p.restart.Node.Runtime, process: p.name, image: reference, isMissing: isMissing}
+	needed := pull{runtime: p.restart.Node.Runtime, image: reference, isMissing: isMissing}
 	switch {
 	case isMissing && policy == never:
-		p.refuse(display.Message("the image %s is missing, and its imagePullPolicy is Never", reference),
-			needed.byHand())
+		p.refuse(ctx, obstacle{
+			about: subject{words: "never pulled " + reference},
+			cause: display.Message("the image %s is missing, and its imagePullPolicy is Never", reference),
+			fix:   needed.byHand(),
+		})
 	case isMissing || policy == always:
 		p.pulls = append(p.pulls, needed)
 	case runningID != "" && !slices.ContainsFunc(named, isRunning):
@@ -104,8 +108,20 @@ func toolCommand(runtime node.Containers, args ...string) engine.Command {
 	return engine.Command{Argv: slices.Concat([]string{runtime.Tool}, options[runtime.Tool], args)}
 }
 
-// listImages returns the images of the container runtime.
+// hasOwnImageService reports whether the kubelet asks another service for its images than the container runtime. That
+// service may know them by other names, as the one of sealos does.
+func (h *host) hasOwnImageService(ctx context.Context) bool {
+	settings := model.ReadKubelet(h.restart.Node.Layout.Kubelet.Args, (&reader{probe: h.probe}).in(ctx))
+	endpoint := settings.Text("image-service-endpoint", "imageServiceEndpoint")
+	inRun := func(socket string) string { return strings.TrimPrefix(strings.TrimPrefix(socket, "unix://"), "/var") }
+	return endpoint != "" && inRun(endpoint) != inRun(h.restart.Node.Runtime.Runtime.Endpoint)
+}
+
+// listImages returns the images that the kubelet has. It returns none if they are not known.
 func (h *host) listImages(ctx context.Context) ([]image, error) {
+	if h.hasOwnImageService(ctx) {
+		return nil, nil
+	}
 	runtime := h.restart.Node.Runtime
 	switch runtime.Tool {
 	case "crictl":
@@ -156,17 +172,23 @@ func (h *host) findSandboxImage(ctx context.Context) string {
 	if isDockershim := runtime.Endpoint == ""; isDockershim {
 		return h.restart.Node.Layout.Kubelet.Args.Value("pod-infra-container-image")
 	}
+	if setting := sandboxSetting().FindSubmatch(h.configOfRuntime(ctx)); setting != nil {
+		return string(setting[1])
+	}
+	return ""
+}
+
+// configOfRuntime returns the configuration of containerd or CRI-O, or nothing.
+func (h *host) configOfRuntime(ctx context.Context) []byte {
+	runtime := h.restart.Node.Runtime.Runtime
 	printsConfig := map[string][]string{"containerd": {"containerd", "config", "dump"}, "crio": {"crio", "config"}}
 	argv := printsConfig[runtime.Unit()]
 	if argv == nil {
-		return ""
+		return nil
 	}
 	out, err := h.probe.Query(ctx, engine.Command{Argv: argv})
 	if err != nil && runtime.Kind == kube.Containerd { // Version 1.2 cannot print its configuration.
 		out.Stdout, _ = h.read(ctx, "/etc/containerd/config.toml")
 	}
-	if setting := sandboxSetting().FindSubmatch(out.Stdout); setting != nil {
-		return string(setting[1])
-	}
-	return ""
+	return out.Stdout
 }

@@ -1,20 +1,17 @@
 package startinputs
 
 import (
-	"cmp"
 	"context"
 	"path"
 	"slices"
 	"strings"
 
-	"certbook/actions/internal/hostio/startup"
 	model "certbook/actions/internal/model/process"
 	"certbook/actions/internal/model/unitfile"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
-	"certbook/schema/lazy"
 )
 
 const kubelet = "kubelet"
@@ -40,13 +37,25 @@ func (p *process) examineKubelet(ctx context.Context, s unitfile.Service, inputs
 	// The flags are only known if systemd starts the kubelet itself, and no script adds others.
 	startsKubeletItself := loaded.get("Program") == programFile || p.isBinaryOfKubelet(ctx, programFile)
 	if startsKubeletItself {
-		p.examineLostFlags(loaded)
+		p.examineLostFlags(ctx, loaded)
 	}
 	if len(p.obstacles) == 0 && p.hasNewInput && isLiteral(s) {
-		p.tryKubelet(ctx, programFile, inputs)
+		p.tryKubelet(ctx, programFile, inputs, environmentOfTry(s, loaded))
 	}
-	if len(p.obstacles) == 0 && hasConfig && (p.hasNewInput || loaded.get("Swap") != "") {
-		p.examineSettings(ctx, settings, loaded)
+	if len(p.obstacles) > 0 {
+		return
+	}
+	layout, err := node.Survey(ctx, p.probe)
+	if err != nil {
+		return
+	}
+	layout.Kubelet.Args, layout.Kubelet.Endpoint = p.args, settings.RuntimeEndpointInFiles()
+	if hasConfig && (p.hasNewInput || loaded.get("Swap") != "") {
+		p.examineSettings(ctx, layout, settings, loaded)
+	}
+	if startsKubeletItself {
+		runtime, _ := kube.DetectRuntime(layout) // An unknown runtime is not asked.
+		p.refuse(ctx, p.obstaclesInRuntime(ctx, runtime)...)
 	}
 }
 
@@ -63,7 +72,7 @@ func (p *process) canBootstrap(ctx context.Context) bool {
 
 // examineLostFlags compares the flags of the running kubelet with those of the next one. That is the only trace of a
 // drop-in or an optional environment file that was removed.
-func (p *process) examineLostFlags(loaded loadedUnit) {
+func (p *process) examineLostFlags(ctx context.Context, loaded loadedUnit) {
 	var lost []string
 	for _, flag := range loaded["Flag"] {
 		if !slices.Contains(flagNames(p.args), flag) {
@@ -79,10 +88,13 @@ func (p *process) examineLostFlags(loaded loadedUnit) {
 		vital = append(vital, "--hostname-override="+loaded.get("Node"))
 	}
 	if len(vital) > 0 {
-		p.refuse(display.Message("it runs with %s, which its unit and environment files no longer set",
-			display.Names(vital, 0)),
-			display.Message("put back the drop-in 10-kubeadm.conf or /var/lib/kubelet/kubeadm-flags.env; "+
-				"'ps -fww -C kubelet' shows the old flags"))
+		p.refuse(ctx, obstacle{
+			about: p.aboutSettings("lost " + strings.Join(vital, " ")),
+			cause: display.Message("it runs with %s, which its unit and environment files no longer set",
+				display.Names(vital, 0)),
+			fix: display.Message("put back the drop-in 10-kubeadm.conf or /var/lib/kubelet/kubeadm-flags.env; " +
+				"'ps -fww -C kubelet' shows the old flags"),
+		})
 	}
 	if len(lost) > 0 && !p.hasNewInput {
 		p.hasNewInput = true
@@ -91,98 +103,28 @@ func (p *process) examineLostFlags(loaded loadedUnit) {
 }
 
 // examineSettings looks for valid settings that do not fit the host.
-func (p *process) examineSettings(ctx context.Context, settings model.Kubelet, loaded loadedUnit) {
-	layout, err := node.Survey(ctx, p.probe)
-	if err != nil {
-		return
-	}
+func (p *process) examineSettings(ctx context.Context, layout kube.Layout, settings model.Kubelet, loaded loadedUnit) {
 	configFile := settings.ConfigFile
 	if loaded.get("Swap") != "" && !settings.AllowsSwap() {
-		p.refuse(display.Message("swap is enabled"),
-			display.Message("run 'swapoff -a' and remove the swap from /etc/fstab, or set failSwapOn: false in %s",
-				configFile))
+		p.refuse(ctx, obstacle{
+			about: p.aboutSettings("swap " + loaded.get("Swap")),
+			cause: display.Message("swap is enabled"),
+			fix: display.Message("run 'swapoff -a' and remove the swap from /etc/fstab, or set failSwapOn: false in %s",
+				configFile),
+		})
 	}
 	hasStaticPods := slices.ContainsFunc(layout.Pods.Manifests, func(m kube.Manifest) bool {
 		return m.Unit == "" && slices.Contains(kube.Components(), m.Component)
 	})
 	if hasStaticPods && settings.Text("pod-manifest-path", "staticPodPath") == "" {
-		p.refuse(display.Message("%s has no staticPodPath, and without it the kubelet stops the control plane",
-			configFile),
-			display.Message("set staticPodPath: %s in %s", layout.ManifestsDir, configFile))
+		p.refuse(ctx, obstacle{
+			about: p.aboutSettings("no staticPodPath"),
+			cause: display.Message("%s has no staticPodPath, and without it the kubelet stops the control plane",
+				configFile),
+			fix: display.Message("set staticPodPath: %s in %s", layout.ManifestsDir, configFile),
+		})
 	}
 	if p.hasNewInput {
-		if runtime, err := kube.DetectRuntime(layout); err == nil && p.isMissing(ctx, runtime.Socket()) {
-			p.refuse(display.Message("%s (%s) %s", runtime.Socket(), runtime.From, display.Message("is missing")),
-				display.Message("start the container runtime, or correct the kubelet's setting"))
-		}
-		p.obstacles = append(p.obstacles, p.missingResolvConf(ctx, settings.ResolvConf())...)
+		p.refuse(ctx, p.missingResolvConf(ctx, settings.ResolvConf())...)
 	}
-}
-
-var (
-	kubeletVersion = lazy.Regexp(`(?m)^Kubernetes (v\S+)`)
-	namedFlag      = lazy.Regexp(`--[a-z][\w-]*`)
-
-	// invalidPort matches the complaint that try-kubelet.sh provokes.
-	invalidPort = lazy.Regexp(`(, )?invalid configuration: [pP]ort \(--port\) -1[\w ]*(, inclusive)?(, )?`)
-)
-
-// tryKubelet has the installed kubelet judge its flags and its configuration.
-func (p *process) tryKubelet(ctx context.Context, programFile string, inputs []input) {
-	if path.Base(programFile) != kubelet {
-		return
-	}
-	argv := append([]string{programFile}, p.args...)
-	for _, flag := range []string{"log-file", "log-dir"} {
-		if p.args.Value(flag) != "" { // The try must not touch the log of the running kubelet.
-			argv = append(argv, "--"+flag+"=", "--logtostderr=true")
-		}
-	}
-	out, err := p.probe.Query(ctx,
-		engine.Script("check the kubelet's flags and configuration", tryKubeletScript, argv...))
-	status, log, _ := strings.Cut(string(out.Stdout), "\n")
-	const timedOut = "124"
-	if err != nil || status == "" || status == timedOut {
-		return
-	}
-	version, i := kubeletVersion().FindStringSubmatch(log), slices.Index(p.changed, programFile)
-	if version != nil && i >= 0 {
-		p.changed[i] += " " + version[1]
-	}
-
-	reason := startup.FatalError(invalidPort().ReplaceAllString(log, " "))
-	onlyPortIsInvalid := invalidPort().MatchString(log) && !strings.Contains(reason, "[")
-	switch {
-	case status != "0" && reason == "":
-		p.refuse(display.Message("'%s --version' exits with the status %s", programFile, status),
-			display.Message("install the package of %s again", programFile))
-	case reason != "" && !onlyPortIsInvalid:
-		reason, _, _ = strings.Cut(reason, ", path: &TypeMeta")
-		p.refuse(display.Message("it rejects its settings: %s", display.Verbatim(reason)),
-			display.Message("correct that in %s", p.fileWith(ctx, namedFlag().FindString(reason), inputs)))
-	}
-}
-
-// fileWith returns the unit or environment file that sets a flag, or else the files that most likely have a mistake.
-func (p *process) fileWith(ctx context.Context, flag string, inputs []input) string {
-	for _, in := range slices.Backward(inputs) {
-		maySetFlags := in.format == anyFile || in.format == anyPath
-		if flag == "" || !maySetFlags || !isPlainPath(in.path) {
-			continue
-		}
-		if data, _ := p.read(ctx, in.path); strings.Contains(string(data), flag) {
-			return in.path
-		}
-	}
-	return cmp.Or(display.Names(p.changedSettings(inputs), 0), p.args.Value("config"), inputs[0].path)
-}
-
-// changedSettings returns the inputs that have changed, except for the programs.
-func (p *process) changedSettings(inputs []input) (files []string) {
-	for _, in := range inputs {
-		if in.format != program && slices.Contains(p.changed, in.path) && !slices.Contains(files, in.path) {
-			files = append(files, in.path)
-		}
-	}
-	return files
 }

@@ -51,14 +51,14 @@ func (p *process) examinePod(ctx context.Context, m kube.Manifest, running cri.C
 		func() error { p.kubeletObstacles(); return nil },
 		func() error { _, err := p.images(); return err },
 	)
-	p.obstacles = append(p.obstacles, p.kubeletObstacles()...)
-	p.examineImage(m.Image, pullPolicyOf(containers[i]), running.ImageID)
+	p.refuse(ctx, p.kubeletObstacles()...)
+	p.examineImage(ctx, m.Image, pullPolicyOf(containers[i]), running.ImageID)
 	if getsNewPod := p.restart.RecreatesPods || p.isPending(m.Path); getsNewPod {
 		for _, other := range slices.Concat(containers[:i], containers[i+1:],
 			document.Items(pod, "spec", "initContainers")) {
-			p.examineImage(document.Text(other, "image"), pullPolicyOf(other), "")
+			p.examineImage(ctx, document.Text(other, "image"), pullPolicyOf(other), "")
 		}
-		p.examineImage(p.sandboxImage(), ifNotPresent, "")
+		p.examineImage(ctx, p.sandboxImage(), ifNotPresent, "")
 	}
 }
 
@@ -103,7 +103,6 @@ func inputsOfMounts(mounts model.Mounts, manifest string) (inputs []input) {
 
 // obstaclesToContainers returns what keeps the kubelet from creating any container.
 func (h *host) obstaclesToContainers(ctx context.Context) []obstacle {
-	layout := h.restart.Node.Layout
 	unit, err := node.ShowUnit(ctx, h.probe, kubelet)
 	if err != nil || unit.Load == "not-found" {
 		return nil
@@ -111,11 +110,18 @@ func (h *host) obstaclesToContainers(ctx context.Context) []obstacle {
 	wouldBeRestarted := h.isPlan && inrun.Restarts(h.probe, kubelet)
 	if unit.Active != "active" && !wouldBeRestarted {
 		return []obstacle{{
-			display.Message("the kubelet is not running"),
-			display.Message("run 'systemctl start kubelet'; if it exits again, see 'journalctl -u kubelet'"),
+			about: subject{words: "kubelet stopped " + unit.Invocation}, // A later stop has another invocation.
+			cause: display.Message("the kubelet is not running"),
+			fix:   display.Message("run 'systemctl start kubelet'; if it exits again, see 'journalctl -u kubelet'"),
 		}}
 	}
+	resolvConf := h.nextResolvConf(ctx, unit, wouldBeRestarted)
+	return append(h.obstaclesInRuntime(ctx, h.restart.Node.Runtime.Runtime), h.missingResolvConf(ctx, resolvConf)...)
+}
 
+// nextResolvConf returns the resolvConf with which the kubelet creates the next container, or "" if that is not known.
+func (h *host) nextResolvConf(ctx context.Context, unit node.Unit, wouldBeRestarted bool) string {
+	layout := h.restart.Node.Layout
 	files := reader{probe: h.probe}
 	settings := model.ReadKubelet(layout.Kubelet.Args, files.in(ctx))
 	isNew := func(file string) bool {
@@ -124,11 +130,11 @@ func (h *host) obstaclesToContainers(ctx context.Context) []obstacle {
 	}
 	switch {
 	case wouldBeRestarted && files.isIncomplete:
-		return nil
+		return ""
 	case !wouldBeRestarted && (len(settings.Files) == 0 || slices.ContainsFunc(settings.Files, isNew)):
-		return h.missingResolvConf(ctx, h.loadedResolvConf(ctx))
+		return h.loadedResolvConf(ctx)
 	}
-	return h.missingResolvConf(ctx, settings.ResolvConf())
+	return settings.ResolvConf()
 }
 
 // loadedResolvConf asks the running kubelet for its resolvConf. It returns "" if there is no answer.
@@ -148,9 +154,10 @@ func (h *host) missingResolvConf(ctx context.Context, file string) []obstacle {
 		return nil
 	}
 	return []obstacle{{
-		display.Message("%s (resolvConf) is missing, and without it the kubelet cannot create containers",
+		about: subject{words: "resolvConf", files: []string{file}},
+		cause: display.Message("%s (resolvConf) is missing, and without it the kubelet cannot create containers",
 			display.Line(file)),
-		display.Message("put that file back, or set resolvConf in the kubelet's configuration to one that exists and " +
+		fix: display.Message("put that file back, or set resolvConf in the kubelet's configuration to one that exists and " +
 			"run 'systemctl restart kubelet'"),
 	}}
 }

@@ -23,9 +23,11 @@ type process struct {
 
 	restartCommand string // A user can restart the process with it.
 
+	settings []string // These are the paths of the inputs that do not change routinely.
+
 	obstacles []obstacle
+	overruled []obstacle
 	pulls     []pull
-	losesKeys error    // See encryption.go.
 	changed   []string // These inputs are worth a warning.
 	isUnread  bool     // systemd has not answered.
 
@@ -52,16 +54,10 @@ const (
 	required need = iota
 	optional
 
-	// presumed is for an argument of an unknown program that looks like a configuration file. The program may do
-	// without it, so it only counts as missing if its directory has changed since the start.
+	// presumed is for a file that the process may do without, such as an argument of an unknown program that looks like
+	// a configuration file. It only counts as missing if its directory has changed since the start.
 	presumed
 )
-
-func (p *process) refuse(cause, fix string) {
-	if o := (obstacle{cause, fix}); !slices.Contains(p.obstacles, o) {
-		p.obstacles = append(p.obstacles, o)
-	}
-}
 
 // examineInputs applies the rule of this package to some inputs, and to the files that those name.
 func (p *process) examineInputs(ctx context.Context, inputs []input) {
@@ -69,6 +65,9 @@ func (p *process) examineInputs(ctx context.Context, inputs []input) {
 	var paths []string
 	for _, in := range inputs {
 		paths = append(paths, in.path)
+		if !in.changesRoutinely {
+			p.settings = append(p.settings, in.path)
+		}
 	}
 	states := p.stat(ctx, paths...)
 
@@ -83,13 +82,13 @@ func (p *process) examineInputs(ctx context.Context, inputs []input) {
 		case found.kind == kindMissing && in.need == optional, found.kind == "":
 			continue
 		case found.kind == kindMissing && (in.need == required || isNew):
-			p.refuseInput(in, display.Message("is missing"))
+			p.refuseInput(ctx, in, display.Message("is missing"))
 		case in.format == anyPath && found.kind == kindDirectory, !isNew:
 			continue
 		case found.kind == kindDirectory:
-			p.refuseInput(in, display.Message("is a directory"))
+			p.refuseInput(ctx, in, display.Message("is a directory"))
 		case in.format == program && found.kind != kindExecutable:
-			p.refuseInput(in, display.Message("is not executable"))
+			p.refuseInput(ctx, in, display.Message("is not executable"))
 		case in.changesRoutinely && p.runWrites(in.path):
 			continue // The step that has written it has also verified it.
 		default:
@@ -104,14 +103,14 @@ func (p *process) examineInputs(ctx context.Context, inputs []input) {
 	faults := p.faultsOf(ctx, changed)
 	for _, in := range changed {
 		if fault := faults[in.path]; fault != "" {
-			p.refuseInput(in, fault)
+			p.refuseInput(ctx, in, fault)
 		} else if p.isSurprise(in, states[in.path]) {
 			p.changed = append(p.changed, in.path)
 		}
 	}
 }
 
-func (p *process) refuseInput(in input, fault string) {
+func (p *process) refuseInput(ctx context.Context, in input, fault string) {
 	file := display.Line(in.path)
 	fix := display.Message("put a working %s back, from a backup or from another node", file)
 	switch in.format {
@@ -121,8 +120,15 @@ func (p *process) refuseInput(in input, fault string) {
 		fix = display.Message(
 			"take a snapshot while this etcd member is still running, and then put its data directory back")
 	}
-	p.refuse(display.Message("%s (%s) %s", file, display.Line(in.namedBy), fault), fix)
+	p.refuse(ctx, obstacle{
+		about: subject{words: "input", files: []string{in.path}},
+		cause: display.Message("%s (%s) %s", file, display.Line(in.namedBy), fault),
+		fix:   fix,
+	})
 }
+
+// aboutSettings returns the subject of an obstacle that may be due to any input of the process, except its credentials.
+func (p *process) aboutSettings(words string) subject { return subject{words, p.settings} }
 
 // isSurprise reports whether the user may not expect the restart to apply an input that has changed.
 func (p *process) isSurprise(in input, found state) bool {

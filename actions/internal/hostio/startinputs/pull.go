@@ -1,13 +1,14 @@
 package startinputs
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
-	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -18,46 +19,47 @@ import (
 
 // pull is an image that the kubelet would have to pull, because it is missing or its imagePullPolicy is Always.
 type pull struct {
-	runtime        node.Containers
-	process, image string
-	isMissing      bool
+	runtime   node.Containers
+	image     string
+	isMissing bool
 }
 
 const pullTimeout = 5 * time.Minute
 
-// pullAll returns the preparation that pulls some images, or nil if there are none.
-func pullAll(ctx context.Context, p engine.Probe, pulls []pull, onlyWarns bool) Preparation {
-	if len(pulls) == 0 {
+// pullAll returns the preparation that pulls the images of some processes, or nil if there are none.
+func pullAll(ctx context.Context, processes []*process, onlyWarns func(obstacle) bool) Preparation {
+	processes = slices.DeleteFunc(slices.Clone(processes), func(found *process) bool { return len(found.pulls) == 0 })
+	if len(processes) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(pulls, func(a, b pull) int { return strings.Compare(a.image, b.image) })
-	pulls = slices.CompactFunc(pulls, func(a, b pull) bool { return a.image == b.image })
-	for _, one := range pulls {
-		if one.isMissing && inrun.IsPlan(p) {
-			engine.Warn(ctx,
-				display.Message("the image %s is missing; the run pulls it first, and stops if it cannot", one.image))
+	for _, found := range processes {
+		for _, one := range found.pulls {
+			if one.isMissing && found.isPlan {
+				engine.Warn(ctx,
+					display.Message("the image %s is missing; the run pulls it first, and stops if it cannot", one.image))
+			}
 		}
 	}
 	return func(ctx context.Context, h engine.Host) error {
-		for _, one := range pulls {
-			if err := one.run(ctx, h); err != nil && onlyWarns {
-				engine.Warn(ctx, err.Error())
-			} else if err != nil {
-				return err
+		failures := map[string][]obstacle{} // by image
+		for _, found := range processes {
+			found.obstacles, found.overruled = nil, nil // Check has decided about those.
+			for _, one := range found.pulls {
+				if _, isTried := failures[one.image]; !isTried {
+					failures[one.image] = found.pull(ctx, h, one)
+				}
+				found.refuse(ctx, failures[one.image]...)
 			}
 		}
-		return nil
+		return decide(ctx, processes, onlyWarns)
 	}
 }
 
-// needsLogin matches the answer of a registry that wants credentials.
-var needsLogin = lazy.Regexp(
-	`(?i)unauthorized|authorization failed|no basic auth|access denied|no pull access|forbidden`)
-
-func (one pull) run(ctx context.Context, h engine.Host) error {
-	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
+// pull pulls an image, and returns an obstacle if the kubelet could not do that either.
+func (h *host) pull(ctx context.Context, machine engine.Host, one pull) []obstacle {
+	pulling, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
-	_, err := h.Exec(ctx, one.command(ctx, h))
+	_, err := machine.Exec(pulling, one.command(pulling, machine))
 	if err == nil {
 		return nil
 	}
@@ -67,15 +69,45 @@ func (one pull) run(ctx context.Context, h engine.Host) error {
 	}
 	reason = display.Verbatim(reason)
 	switch {
-	case one.isMissing:
-		cause := display.Message("the image %s is missing, and cannot be pulled: %s", one.image, reason)
-		return obstacle{cause, one.byHand()}.of(one.process)
-	case lacksLogin: // The registry answers, and the kubelet may have the credentials.
+	case lacksLogin && !one.isMissing: // The registry answers, and the kubelet has pulled this image before.
 		return nil
+	case lacksLogin && h.kubeletHasCredentials(ctx), one.runtime.Tool == "ctr" && h.hasRegistriesForCRI(ctx):
+		engine.Warn(ctx, display.Message(
+			"the image %s cannot be pulled without the kubelet's credentials or mirrors, so the kubelet has to pull it: %s",
+			one.image, reason))
+		return nil
+	case one.isMissing:
+		return []obstacle{{
+			about: subject{words: "missing " + one.image},
+			cause: display.Message("the image %s is missing, and cannot be pulled: %s", one.image, reason),
+			fix:   one.byHand(),
+		}}
 	}
-	cause := display.Message("its imagePullPolicy is Always, and the image %s cannot be pulled: %s", one.image, reason)
-	fix := display.Message("make the registry reachable, or set imagePullPolicy: IfNotPresent in its manifest")
-	return obstacle{cause, fix}.of(one.process)
+	return []obstacle{{
+		about: subject{words: "always pulled " + one.image},
+		cause: display.Message("its imagePullPolicy is Always, and the image %s cannot be pulled: %s", one.image, reason),
+		fix:   display.Message("make the registry reachable, or set imagePullPolicy: IfNotPresent in its manifest"),
+	}}
+}
+
+// needsLogin matches the answer of a registry that wants credentials.
+var needsLogin = lazy.Regexp(
+	`(?i)unauthorized|authorization failed|no basic auth|access denied|no pull access|forbidden`)
+
+// kubeletHasCredentials reports whether the kubelet can log in to registries. No tool uses its credentials.
+func (h *host) kubeletHasCredentials(ctx context.Context) bool {
+	args := h.restart.Node.Layout.Kubelet.Args
+	ownFile := path.Join(cmp.Or(args.Value("root-dir"), "/var/lib/kubelet"), "config.json")
+	files, _ := h.probe.ReadFiles(ctx, ownFile, "/root/.docker/config.json", "/.docker/config.json")
+	return len(files) > 0 || args.Value("image-credential-provider-config") != ""
+}
+
+// registryForCRI matches a mirror or the credentials for a registry in the configuration of containerd.
+var registryForCRI = lazy.Regexp(`registry\.(mirrors|configs)\.\S`)
+
+// hasRegistriesForCRI reports whether containerd has settings for the kubelet's pulls that ctr does not read.
+func (h *host) hasRegistriesForCRI(ctx context.Context) bool {
+	return registryForCRI().Match(h.configOfRuntime(ctx))
 }
 
 // lastCauses returns the end of a chain of errors. Its beginning only repeats the name of the image.

@@ -2,17 +2,14 @@ package startinputs
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/startup"
-	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
-	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -64,18 +61,17 @@ type Preparation = func(context.Context, engine.Host) error
 // IsDoubtful reports whether [Restart.Check] may refuse or prepare something, or whether the host could not be read.
 func (r Restart) IsDoubtful(ctx context.Context, p engine.Probe) bool {
 	return slices.ContainsFunc(r.examine(ctx, p), func(found *process) bool {
-		return len(found.obstacles)+len(found.pulls) > 0 || found.losesKeys != nil || found.isUnread
+		return len(found.obstacles)+len(found.pulls) > 0 || found.isUnread
 	})
 }
 
 // ObstacleToKubelet returns an error if the kubelet is running, and would not start again.
 func ObstacleToKubelet(ctx context.Context, p engine.Probe) error {
-	obstacles := obstaclesOf(Restart{Units: []string{kubelet}}.examine(ctx, p))
-	if len(obstacles) == 0 || startup.KubeletIsDown(ctx, p, kube.Layout{}) {
-		// One that keeps exiting is active at times.
-		return nil
+	processes := Restart{Units: []string{kubelet}}.examine(ctx, p)
+	if len(processes[0].obstacles) > 0 && startup.KubeletIsDown(ctx, p, kube.Layout{}) {
+		return nil // One that keeps exiting is active at times.
 	}
-	return obstacles[0]
+	return decide(ctx, processes, func(obstacle) bool { return false })
 }
 
 // KubeletGetsNewSettings reports whether a restart gives the running kubelet anything new besides its credentials.
@@ -102,28 +98,15 @@ func RepairSparesKubelet(ctx context.Context, p engine.Probe) bool {
 // A repair is the last resort of its user, so it only gets a warning if a process would not start again.
 func (r Restart) Check(ctx context.Context, p engine.Probe) (Preparation, error) {
 	isRepair := inrun.IsRepair(p)
-	var refusals []error
-	refuseOrWarn := func(onlyWarns bool, err error) {
-		if onlyWarns {
-			engine.Warn(ctx, err.Error())
-		} else {
-			refusals = append(refusals, err)
+	onlyWarns := func(o obstacle) bool {
+		if o.losesKeys {
+			return r.Force
 		}
+		return isRepair
 	}
-
 	processes := r.examine(ctx, p)
-	for _, err := range obstaclesOf(processes) {
-		refuseOrWarn(isRepair, err)
-	}
-	var pulls []pull
-	for _, found := range processes {
-		pulls = append(pulls, found.pulls...)
-		if found.losesKeys != nil {
-			refuseOrWarn(r.Force, found.losesKeys)
-		}
-	}
-	if len(refusals) > 0 {
-		return nil, refusal.Final(errors.Join(refusals...), advice.Advice{})
+	if err := decide(ctx, processes, onlyWarns); err != nil {
+		return nil, err
 	}
 	for _, found := range processes {
 		if len(found.changed) > 0 {
@@ -131,7 +114,7 @@ func (r Restart) Check(ctx context.Context, p engine.Probe) (Preparation, error)
 				found.name, display.Names(found.changed, 0)))
 		}
 	}
-	return pullAll(ctx, p, pulls, isRepair), ctx.Err()
+	return pullAll(ctx, processes, onlyWarns), ctx.Err()
 }
 
 // examine returns what is wrong with each running process.
@@ -160,29 +143,4 @@ func (r Restart) examine(ctx context.Context, p engine.Probe) []*process {
 	}
 	_ = node.Parallel(work...) // Each process keeps its own results.
 	return processes
-}
-
-// obstacle is a reason why a process would not start.
-type obstacle struct{ cause, fix string }
-
-// obstaclesOf returns one error for each obstacle, which names all processes that have it.
-func obstaclesOf(processes []*process) (errs []error) {
-	var distinct []obstacle
-	names := map[obstacle][]string{}
-	for _, found := range processes {
-		for _, o := range found.obstacles {
-			if names[o] == nil {
-				distinct = append(distinct, o)
-			}
-			names[o] = append(names[o], found.name)
-		}
-	}
-	for _, o := range distinct {
-		errs = append(errs, o.of(strings.Join(names[o], ", ")))
-	}
-	return errs
-}
-
-func (o obstacle) of(name string) error {
-	return display.WithFix(display.Errorf("%s would not start again, because %s", name, o.cause), o.fix)
 }

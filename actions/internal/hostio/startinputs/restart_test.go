@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 )
@@ -127,6 +128,67 @@ func TestImages(t *testing.T) {
 
 	s.remove("images")
 	require.NoError(t, s.check(s.apiServer(never)), "the images are not known")
+}
+
+func TestImagesThatOnlyTheKubeletCanGet(t *testing.T) {
+	s := newSite(t)
+	s.put("images", "hub.test:5000/apiserver:v1 x sha256:aa\n")
+	withKubelet := func(flags ...string) Restart {
+		restart := s.apiServer("")
+		restart.Node.Layout.Kubelet.Args = append(flags, "--root-dir="+s.dir, "--config="+s.at("config.yaml"))
+		restart.Node.Runtime.Runtime.Endpoint = "unix://" + s.at("docker.sock")
+		return restart
+	}
+	s.put("docker.sock", "")
+	require.NoError(t, s.check(withKubelet("--image-service-endpoint=unix:///run/shim.sock")))
+	require.ErrorContains(t, s.check(withKubelet("--image-service-endpoint="+s.at("docker.sock"))), "cannot be pulled")
+	s.put("config.yaml", "imageServiceEndpoint: unix:///run/shim.sock")
+	require.NoError(t, s.check(withKubelet()))
+
+	s.remove("config.yaml")
+	s.put("config.json", "{}")
+	require.ErrorContains(t, s.check(withKubelet()), "cannot be pulled", "no credentials help without a registry")
+	s.put("denied", "401 Unauthorized")
+	require.NoError(t, s.check(withKubelet()))
+
+	s.remove("denied")
+	s.program("ctr", `case $* in *ls) cat @/images ;; *) exit 1 ;; esac`)
+	s.program("containerd", "cat @/config.toml")
+	restart := withKubelet()
+	restart.Node.Runtime.Tool, restart.Node.Runtime.Runtime.Kind = "ctr", kube.Containerd
+	s.put("config.toml", `[plugins."io.containerd.grpc.v1.cri".registry.mirrors]`)
+	require.ErrorContains(t, s.check(restart), "cannot be pulled")
+	s.put("config.toml", `[plugins."io.containerd.grpc.v1.cri".registry.mirrors."example.test"]`)
+	require.NoError(t, s.check(restart))
+}
+
+func TestFilesThatAreNotRead(t *testing.T) {
+	s := newSite(t)
+	s.put("admission.yaml", `plugins:
+- {name: EventRateLimit, path: limits.yaml}
+- {name: ImagePolicyWebhook, configuration: {imagePolicy: {kubeConfigFile: /site/hook.conf}}}
+- {name: PodSecurity, path: security.yaml}`)
+	for flags, missing := range map[string]string{
+		"--disable-admission-plugins=A,PodSecurity": "",
+		"--v=2": "security.yaml",
+		"--enable-admission-plugins=EventRateLimit --enable-admission-plugins=A": "limits.yaml",
+		"--enable-admission-plugins=A,ImagePolicyWebhook":                        "hook.conf",
+	} {
+		err := s.check(s.apiServer("", append(strings.Fields(flags), "--admission-control-config-file=/site/admission.yaml")...))
+		require.Equal(t, missing != "", err != nil, "%s: %v", flags, err)
+		require.Equal(t, missing != "", strings.Contains(fmt.Sprint(err), s.at(missing)), flags)
+	}
+	for flags, needsKey := range map[string]bool{
+		"--v=2":                       true,
+		"--controllers=*,-ttl":        true,
+		"--controllers=csrsigning":    true,
+		"--controllers=*,-csrsigning": false,
+		"--controllers=ttl,namespace": false,
+		"--controllers=-certificatesigningrequest-signing-controller --controllers=*": false,
+	} {
+		err := s.check(s.apiServer("", append(strings.Fields(flags), "--cluster-signing-key-file=/site/ca.key")...))
+		require.Equal(t, needsKey, err != nil, flags)
+	}
 }
 
 func TestNamesOfImages(t *testing.T) {

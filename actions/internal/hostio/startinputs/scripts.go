@@ -15,5 +15,7 @@ var (
 	definitionScript = script.Read(scripts, "definition.sh")
 	tryKubeletScript = script.Read(scripts, "try-kubelet.sh")
 	testConfigScript = script.Read(scripts, "test-config.sh")
+	askRuntimeScript = script.Read(scripts, "ask-runtime.sh")
+	hashScript       = script.Read(scripts, "hash.sh")
 	encryptionScript = script.Read(scripts, "encryption.sh")
 )

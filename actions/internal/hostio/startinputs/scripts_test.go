@@ -10,5 +10,6 @@ import (
 
 func TestEachShell(t *testing.T) {
 	hosttest.EachShell(t, TestRandomDamage, TestEncryptionConfig, TestUnits,
-		TestBalancerJudgesItsConfig, TestKubeletJudgesItsSettings)
+		TestBalancerJudgesItsConfig, TestKubeletJudgesItsSettings, TestLinksThatLeadNowhere,
+		TestRuntimeMustAnswer, TestAnIDCoversOneInputWithItsContent)
 }

@@ -28,6 +28,7 @@ type site struct {
 
 	isRepair bool
 	planned  []engine.Change
+	anyway   any // the value of restart_anyway
 }
 
 func newSite(t *testing.T) *site {
@@ -38,7 +39,7 @@ func newSite(t *testing.T) *site {
 	s.program("systemctl",
 		`printf '%s\n' LoadState=loaded ActiveState=active ExecMainStartTimestampMonotonic=1; cat @/properties`)
 	s.program("kubectl", "cat @/metrics")
-	s.program("docker", `if [ "$1" = pull ]; then cat @/registry && echo "$2" >>@/pulled; else cat @/images; fi`)
+	s.program("docker", `if [ "$1" = pull ]; then cat @/denied >&2 2>/dev/null; cat @/registry && echo "$2" >>@/pulled; else cat @/images; fi`)
 	s.put("properties", "")
 	s.put("images", "example.test/apiserver:v1 x sha256:aa\n")
 	return s
@@ -47,6 +48,8 @@ func newSite(t *testing.T) *site {
 func (s *site) IsPlan() bool                            { return true }
 func (s *site) IsRepair() bool                          { return s.isRepair }
 func (s *site) SoFar() (time.Duration, []engine.Change) { return 0, s.planned }
+
+func (s *site) Variable(name string) any { return map[string]any{"restart_anyway": s.anyway}[name] }
 
 func (s *site) Query(ctx context.Context, c engine.Command) (engine.Output, error) {
 	c.Argv = append([]string{"env", "PATH=" + s.at("bin") + ":" + os.Getenv("PATH")}, c.Argv...)
@@ -97,3 +100,12 @@ func (s *site) check(r Restart) error {
 }
 
 func (s *site) changed(r Restart) []string { return r.examine(s.t.Context(), s)[0].changed }
+
+// kubeletUnit makes the site's kubelet a running unit that takes its flags from flags.env, and returns its restart.
+func (s *site) kubeletUnit(program, settings string) Restart {
+	s.remove("kubelet")
+	require.NoError(s.t, os.Symlink(program, s.at("kubelet")))
+	s.put("kubelet.service", "EnvironmentFile=-@/flags.env\nExecStart=@/kubelet $FLAGS\n"+settings)
+	s.put("properties", "Id=kubelet.service\nFragmentPath=@/kubelet.service\n")
+	return Restart{Units: []string{kubelet}}
+}

@@ -60,8 +60,12 @@ func (p *process) examineUnit(ctx context.Context, name string) {
 		p.examineInputs(ctx, inputs)
 		return
 	case len(command) == 0 && loaded.get("Program") != "":
-		p.refuse(display.Message("its unit has no ExecStart"),
-			display.Message("correct the files that 'systemctl cat %s' shows", name))
+		p.examineInputs(ctx, inputs)
+		p.refuse(ctx, obstacle{
+			about: p.aboutSettings("no command"),
+			cause: display.Message("its unit has no ExecStart"),
+			fix:   display.Message("correct the files that 'systemctl cat %s' shows", name),
+		})
 		return
 	case len(command) == 0:
 		return

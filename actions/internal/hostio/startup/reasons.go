@@ -24,6 +24,7 @@ var (
 	// systemd or a runtime says if it cannot start a program.
 	fatal = lazy.Regexp(`^F\d{4} |^(?:[Ee]rror|panic|fatal error|containerd): |"command failed"|[Ff]ailed to run Kubelet|` +
 		`Failed to start ContainerManager|Failed to start cAdvisor|bootstrap client certificate.* expired|[Ff]ailed to load [Kk]ubelet config|` +
+		`"Failed to (?:parse|validate) kubelet |"Failed to set feature gates|"Failed to precedence |"Unknown command"|` + // kubelets 1.21 to 1.23
 		`"level":"(?:fatal|panic)"|level=fatal|^\S+ \S+ C \| |error verifying flags|failed to verify flags|^flag provided but not defined|^invalid value |` +
 		`^failed to start daemon|^unable to configure the Docker daemon|Failed at step |Failed to load environment files|^exec \S+: `)
 

@@ -5,12 +5,22 @@
 #	try-kubelet.sh PROGRAM FLAG...
 #
 # With --version, the kubelet exits after it has parsed its flags. With a negative port, it also reads its
-# configuration, names all invalid settings, and exits before it has touched anything.
+# configuration, names the settings that its validation rejects, and exits before it has touched anything. It parses some
+# settings only later, such as tlsCipherSuites, so a mistake in those is not found.
 
 # A wrapper script might drop those flags, and start a second kubelet.
 head -c 4 "$1" | LC_ALL=C grep -q ELF || exit 0
 
-short() { grep -Ev '^([[:space:]]|$|Usage:|Flags:|goroutine )' | head -n 200 | cut -c 1-1500; }
+# Since 1.25, an error of several lines stands between "err=<" and " >". join_error puts it on one line.
+join_error() {
+	awk '
+		sub(/err=<$/, "err=") { error = $0; space = ""; next }
+		error == "" { print; next }
+		/^ >/ { print error; error = ""; next }
+		{ sub(/^[ \t]+/, ""); error = error space $0; space = " " }'
+}
+
+short() { join_error | grep -Ev '^([[:space:]]|$|Usage:|Flags:|goroutine )' | head -n 200 | cut -c 1-1500; }
 
 cd / || exit
 answer=$(timeout 20 "$@" --version 2>&1)
