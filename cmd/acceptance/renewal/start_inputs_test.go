@@ -117,10 +117,14 @@ func TestARefusalIsOverruledWithItsAdvice(t *testing.T) {
 	// The IDs can stay in the inventory, and work with a playbook that does not declare the variable.
 	nodetest.Put(t, s.Inventory,
 		nodetest.Text(t, s.Inventory)+"\nvars: {restart_anyway: ["+strings.Join(ids, ", ")+"]}\n", 0o600)
+	own := filepath.Join(t.TempDir(), "own.yaml")
+	nodetest.Put(t, own, `{version: 1, name: own, plays: [{name: own, hosts: m3, steps: [
+  {id: renew, action: renew-certs, with: {names: [apiserver], force: true}},
+  {id: restart, action: restart-container, with: {components: [kube-apiserver], all: true}}]}]}`, 0o600)
 	require.NoError(t, os.Chmod(config, 0o400))
-	require.Contains(t, s.Ends(0, "plan", "classic", "--set", "force=true"), "overrules this refusal")
+	require.Contains(t, s.Ends(0, "plan", own), "overrules this refusal")
 	nodetest.Put(t, config, siteConfig+" # with another key", 0o600)
-	require.Contains(t, s.Ends(1, "run", "--yes", "--set", "restart_all=true", "--set", "force=true"), "lacks the ID")
+	require.Contains(t, s.Ends(1, "run", own, "--yes"), "lacks the ID")
 }
 
 func TestRepairIsNotRefusedForAStartInput(t *testing.T) {
