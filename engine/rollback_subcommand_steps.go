@@ -137,10 +137,12 @@ func (a remainsAction) Check(context.Context, Probe) (Result, error) {
 	s.h.dirty = true
 	argv := append([]string{"rollback", s.undoes}, doneFlags...)
 	command := display.Command("certbook " + Command{Argv: argv}.Line() + s.Lock.Flag)
-	err := errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, command))
 	if hasFailedUndo { // That may work on another try.
-		return Result{}, err
+		return Result{}, errors.New(display.Message(
+			"the files were restored, but the undo of these steps has failed or does not exist: %s; "+
+				"fix the errors above and repeat the rollback, or undo them by hand, then say so: %s", steps, command))
 	}
+	err := errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, command))
 	return Result{}, noUndoError{err, doneFlags}
 }
 

@@ -16,8 +16,8 @@ account=
 trap '[ -z "$account" ] || userdel "$account"; chmod -R u+w "$place"; rm -rf --one-file-system "$place"' EXIT
 trap 'exit 130' INT TERM
 mkdir -p "$home/certbook" "$place/logs"
-{ printf '.git\0'; git ls-files -z --cached --others --exclude-standard; } |
-	tar -c --null --ignore-failed-read -T - | tar -x -C "$home/certbook"
+git ls-files -z --cached --others --exclude-standard |
+	tar -c .git --null --ignore-failed-read -T - | tar -x -C "$home/certbook"
 
 set -- make -C "$home/certbook" --no-print-directory --keep-going "$@"
 for name in GOPROXY GOSUMDB GONOSUMDB; do

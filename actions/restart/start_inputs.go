@@ -3,6 +3,7 @@ package restart
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/startinputs"
@@ -62,7 +63,7 @@ func (a *RestartContainer) leaveAPIServerToUser(ctx context.Context, p engine.Pr
 	})
 	res.Changes = slices.DeleteFunc(res.Changes, isAPIServer)
 	problem, fix := display.SplitFixes(a.losesKeys)
-	what := display.Message("kube-apiserver is not restarted, because %s", problem)
+	what := display.Message("kube-apiserver is not restarted, because %s", strings.ReplaceAll(problem, "\n", "; "))
 	res.Findings = append(res.Findings, engine.Finding{What: what, Cure: fix})
 }
 

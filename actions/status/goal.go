@@ -67,7 +67,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		g.finish, g.needsFix = again(origin.Invocation, scope, wayOut.Set.List()...).After(wayOut.Text), false
 	}
 	if assignment := overrulingAssignment(rep); assignment != "" {
-		g.instead = g.overruling(assignment, origin, scope)
+		g.instead = g.overruling(assignment, rep, origin, scope)
 	}
 	g.finish.BreakLock = g.finish.BreakLock || origin.BreakLock && g.finish.Verb == advice.VerbRun
 	if g.instead.Command() == g.finish.Command() {
@@ -107,12 +107,11 @@ func (s Stopped) goal(scope advice.Scope) goal {
 // alternativeToResume returns the rollback of the operation if that has something to restore.
 func (s Stopped) alternativeToResume(scope advice.Scope) advice.Advice {
 	in := s.Last().Origin.Invocation
-	isOwnPlaybook := strings.ContainsAny(in.Playbook, "/.")
 	hasReplaced := slices.ContainsFunc(s.Attempts, (*history.Run).HasReplaced)
 	switch {
 	case hasReplaced:
 		return s.Undo(scope)
-	case isOwnPlaybook && s.hasFailed():
+	case isOwnPlaybook(in) && s.hasFailed():
 		return again(in, scope).After(display.Message("or, if you have to edit the playbook, start a new run"))
 	}
 	return advice.Advice{}
@@ -185,16 +184,26 @@ func overrulingAssignment(rep *engine.Report) string {
 	return advice.List(variable, all...)
 }
 
-// overruling returns the command that reaches the goal with an assignment which overrules its refusals. A resumed run
-// takes no variables, so a new run has to take its place.
-func (g goal) overruling(assignment string, origin engine.Origin, scope advice.Scope) advice.Advice {
+// overruling returns the command that reaches the goal with an assignment which overrules its refusals.
+func (g goal) overruling(assignment string, rep *engine.Report, origin engine.Origin, scope advice.Scope) advice.Advice {
 	command := again(origin.Invocation, scope, assignment)
-	command.BreakLock = origin.BreakLock || g.finish.Verb == advice.VerbResume
-	if g.finish.Verb == advice.VerbRollback || g.finish.Verb == advice.VerbRepair {
+	command.BreakLock = origin.BreakLock
+	switch g.finish.Verb {
+	case advice.VerbRollback, advice.VerbRepair:
 		command = withVariables(g.finish, advice.Advice{Set: advice.Join(assignment)})
+	case advice.VerbResume: // A resumed run takes no variables, so a new run has to take its place.
+		command.BreakLock = true
+		if isOwnPlaybook(origin.Invocation) { // Its commands would run a second time on the hosts that are done.
+			isDone := func(host string) bool { return rep.Hosts[host].Outcome == engine.OutcomeOK }
+			command.Limit = strings.Join(slices.DeleteFunc(slices.Clone(rep.Order), isDone), ",")
+		}
+		return command.After(display.Message(
+			"or, if you are sure that the restarts are safe, overrule the refusal in a new run, which begins at the first step"))
 	}
 	return command.After(display.Message("or, if you are sure that the restarts are safe, overrule the refusal"))
 }
+
+func isOwnPlaybook(in *engine.Invocation) bool { return strings.ContainsAny(in.Playbook, "/.") }
 
 // doneFlags returns --done for each step that a rollback has left, because it has no undo.
 func doneFlags(rep *engine.Report) (flags []string) {

@@ -127,6 +127,32 @@ func TestARefusalIsOverruledWithItsAdvice(t *testing.T) {
 	require.Contains(t, s.Ends(1, "run", own, "--yes"), "lacks the ID")
 }
 
+func TestOverrulingLeavesOutTheHostsThatAreDone(t *testing.T) {
+	t.Parallel()
+	s, config := withSiteConfig(t, 24*time.Hour, "kube-controller-manager", "--leader-migration-config")
+	require.NoError(t, os.Remove(config))
+	own := filepath.Join(t.TempDir(), "own.yaml")
+	nodetest.Put(t, own, `{version: 1, name: own, plays: [{name: own, hosts: masters, serial: 1, on_failure: isolate, steps: [
+  {id: restart, action: restart-container, with: {components: [kube-controller-manager], force: true}},
+  {id: count, action: run-command, with: {argv: [sh, -c, "echo ${host.name} >>`+s.Dir+`/count"]}}]}]}`, 0o600)
+
+	advised := regexp.MustCompile(`begins at the first step: certbook (.*)`).FindStringSubmatch(s.Ends(5, "run", own, "--yes"))
+	require.NotNil(t, advised)
+	require.Equal(t, "m1\nm2\n", nodetest.Text(t, s.Dir+"/count"))
+	code, _, _ := clitest.Certbook(t, append(advice.Words(advised[1]).List(), "--yes")...)
+	require.Zero(t, code)
+	require.Equal(t, "m1\nm2\nm3\n", nodetest.Text(t, s.Dir+"/count"))
+}
+
+// TestRepairNamesAllBeforeARestartByHand has an API server that is left to the user, and that would not start.
+func TestRepairNamesAllBeforeARestartByHand(t *testing.T) {
+	t.Parallel()
+	s, config := withSiteConfig(t, -time.Hour, "kube-apiserver", "--encryption-provider-config")
+	nodetest.Put(t, config, "a: [", 0o600)
+	_, stdout, stderr := clitest.Certbook(t, "repair", "--yes", "--set", "restart_all=true", "-i", s.Inventory, "--run-dir", s.Runs)
+	require.Regexp(t, "is not valid YAML.*put a working /etc/site.yaml back.*restart kube-apiserver yourself", stdout+stderr)
+}
+
 func TestRepairIsNotRefusedForAStartInput(t *testing.T) {
 	t.Parallel()
 	s, config := withSiteConfig(t, -time.Hour, "kube-controller-manager", "--leader-migration-config")

@@ -2,6 +2,7 @@ package startinputs
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,18 +16,17 @@ import (
 // the only copy of the key, and with it the Secrets.
 
 // LosesKeys returns an error if the running API server may have encryption keys that are no longer on disk.
+// The user then restarts it by hand, so the error also has all other reasons why it would not start.
 func LosesKeys(ctx context.Context, p engine.Probe, layout kube.Layout) error {
 	if m, _ := layout.Pods.Component(kube.APIServer); m.Args.Value("encryption-provider-config") == "" {
 		return nil
 	}
 	n, _ := ReadNode(ctx, p) // The caller has just listed the containers, and reports such an error itself.
 	processes := Restart{Node: n, Components: []string{kube.APIServer}}.examine(ctx, p)
-	for _, o := range obstaclesOf(processes) {
-		if o.losesKeys {
-			return processes[0].withWayThrough(o.err(), o.ids)
-		}
+	if !slices.ContainsFunc(obstaclesOf(processes), func(o sharedObstacle) bool { return o.losesKeys }) {
+		return nil
 	}
-	return nil
+	return decide(ctx, processes, neverWarns)
 }
 
 // examineEncryption refuses a config that has changed, unless the API server has loaded it.

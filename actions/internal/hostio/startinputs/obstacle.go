@@ -53,8 +53,14 @@ func obstaclesOf(processes []*process) (shared []sharedObstacle) {
 			shared[i].names, shared[i].ids = append(shared[i].names, found.name), append(shared[i].ids, o.id)
 		}
 	}
+	// The fix for the encryption keys ends with a restart by hand, so it has to come after all others.
+	if i := slices.IndexFunc(shared, func(o sharedObstacle) bool { return o.losesKeys }); i >= 0 {
+		shared = slices.Concat(shared[:i], shared[i+1:], shared[i:i+1])
+	}
 	return shared
 }
+
+func neverWarns(obstacle) bool { return false }
 
 // decide returns the refusal for the obstacles of some processes, or nil. It gives the step a warning for each obstacle
 // that is overruled, or for which onlyWarns is true.

@@ -71,7 +71,7 @@ func ObstacleToKubelet(ctx context.Context, p engine.Probe) error {
 	if len(processes[0].obstacles) > 0 && startup.KubeletIsDown(ctx, p, kube.Layout{}) {
 		return nil // One that keeps exiting is active at times.
 	}
-	return decide(ctx, processes, func(obstacle) bool { return false })
+	return decide(ctx, processes, neverWarns)
 }
 
 // KubeletGetsNewSettings reports whether a restart gives the running kubelet anything new besides its credentials.
