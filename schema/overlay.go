@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"certbook/schema/display"
 )
 
 // Overlay is a YAML document that changes a playbook for one site.
@@ -171,6 +173,10 @@ func (p *Playbook) patchStep(patch StepPatch, d *Diagnostics) {
 	errorsBefore := d.Len()
 	if step := p.findStep(*p.presentID(&patch.ID), patch.Optional, d); step != nil {
 		step.patch(patch, d)
+		if patch.Action != nil && step.Off != "" && !patch.Off.Given {
+			p.Warnings = append(slices.Clip(p.Warnings), display.Message("%s: the step %s is replaced, but does not run, "+
+				"because %s has turned it off; to run it, add off: null", patch.ID.Pos, patch.ID.Value, step.OffPos))
+		}
 		return
 	}
 	looksLikeNewStep := patch.Action != nil

@@ -21,7 +21,7 @@ type Playbook struct {
 
 	Placed     []PlacedSteps // what overlays insert at places; the compiler copies it to each of them
 	NotApplied []*Diagnostic // optional changes of overlays for steps and plays that it does not have
-	Warnings   []string      // former ids of steps that overlays use
+	Warnings   []string      // about what overlays have done, such as using the former id of a step
 	Source     *Source
 }
 
