@@ -272,10 +272,13 @@ type Result struct {
 	// Noticed is set by a query that has seen a change. The step is ok, but changed for expressions.
 	Noticed bool
 
-	// Postponed is why nothing more is to be done in this play on the host for now, in a
-	// few words. The play then ends there without an error. Only actions whose Spec
-	// says Postpones may set it.
+	// Postponed is why the step is a closed gate, in a few words. The steps that it guards
+	// are then skipped on the host, without an error. Only actions whose Spec says
+	// Postpones may set it.
 	Postponed string
+
+	// Until is when the reason in Postponed ends; zero if that is unknown.
+	Until time.Time
 
 	// Controller is the file on the controller that Check has looked at, if any, even
 	// if Check failed. In a plan, another step may create it first.

@@ -27,6 +27,10 @@ type Spec struct {
 	// as they are written. It may be nil.
 	PostponesWith func(schema.Arguments) bool
 
+	// IsGate is for an action that can hold later steps back with an [AttentionError]. It reports whether a step with
+	// these arguments does, as they are written. It may be nil. An action that postpones is always a gate.
+	IsGate func(schema.Arguments) bool
+
 	// Scope says on which kind of host the action works, and whether it needs root there.
 	Scope Scope
 

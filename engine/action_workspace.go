@@ -19,6 +19,7 @@ const (
 type Workspace struct {
 	Run, Step string
 	On        string // see PlannedStep.On
+	Host      string // the host for which the step runs; "" if it runs once for all hosts, or outside of a run
 
 	replaced, scratch, parked string // see At
 

@@ -91,6 +91,7 @@ func (c Compiler) Compile() (*Plan, error) {
 	}
 	if b.hasBudgetLeft() { // Otherwise some steps were not compiled, and these checks would report false errors.
 		b.bindExcludedHosts()
+		b.findGates()
 		b.checkDisabledSteps()
 		b.checkUnusedVariables()
 		b.warnOfMissingPlaces(missing)

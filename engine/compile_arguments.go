@@ -272,7 +272,11 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 	if firstErr != nil {
 		return nil, firstErr
 	}
-	action := s.spec.New(Workspace{Run: run, Step: s.workspace, On: s.On, secrets: known})
+	workspace := Workspace{Run: run, Step: s.workspace, On: s.On, secrets: known}
+	if !s.Once {
+		workspace.Host = host
+	}
+	action := s.spec.New(workspace)
 	decoder.Arguments(args, s.pos, argumentsOf(action))
 	err := decoder.Err()
 	if err == nil && !bound.isExcused {

@@ -78,21 +78,6 @@ func (b *builder) maxFailures(play schema.Play, continues bool, hosts int) int {
 	return 0
 }
 
-// checkPostponingComesFirst reports steps that may postpone their play after an earlier step has changed
-// the host. That would leave the host half done.
-func (b *builder) checkPostponingComesFirst(steps []PlannedStep) {
-	firstChange := ""
-	for _, step := range steps {
-		if step.spec.Postpones && firstChange != "" {
-			b.errs.Add(step.pos, "step %q (%s) comes after step %q, which may change the host; "+
-				"put it before that, so that no host is left half done", step.ID, step.Action, firstChange)
-		}
-		if firstChange == "" && step.Off == "" && step.changesSomeHost() {
-			firstChange = step.ID
-		}
-	}
-}
-
 // checkFinally reports steps that cannot work in finally.
 func (b *builder) checkFinally(steps []PlannedStep) {
 	for _, step := range steps {

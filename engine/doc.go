@@ -48,9 +48,6 @@
 // stays false. A lost connection or lock, a log that cannot be written and a cancelled
 // context are no failures of a step, and end the work on the host as always.
 //
-// A step can also end the play on its host without an error ([Result].Postponed), before
-// anything is changed there. A resumed run then finishes what it has begun.
-//
 // Steps in finally run after a rollback, and nothing that they do is reverted. If one
 // fails, the host's renewal stands, but the run ends: a node that cannot be uncordoned
 // needs somebody before the next one is drained. on_error: warn continues here, too.
@@ -58,6 +55,14 @@
 // Closing [Runner.Stop] lets the current steps finish, or fail and be rolled back;
 // no new step starts. Cancelling the context stops the run at once: nothing is rolled
 // back, and the report and the log list what is left.
+//
+// # Gates
+//
+// A gate is a step that can say "not yet": with [Result].Postponed, which skips the steps that it
+// guards, or with an [AttentionError], which stops its host. The compiler decides what each gate
+// guards: the rest of its play, or the rest of the run (compile_gates.go). Either way the work is
+// held back, and whatever reports on the run reads that from [Report.Holds]. A resumed run finishes
+// a host that is half done, even behind a closed gate. A plan can look behind gates ([Runner.PassGates]).
 //
 // # Results
 //

@@ -49,7 +49,7 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 	s.attempt, s.action = 1, action
 	res, err := s.checkRecovering(checking, action, probe)
 	if err == nil && res.Postponed != "" {
-		s.end(StatusOK, Event{Kind: StepOK}, res)
+		s.end(StatusOK, Event{Kind: StepOK}, s.withDueWork(ctx, res))
 		return
 	}
 	if err == nil && len(res.Changes) > 0 {

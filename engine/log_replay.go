@@ -57,6 +57,7 @@ func (r *Replay) Report() *Report {
 		Ended:         attempt.finished,
 		Outcome:       attempt.outcome,
 		AttentionOnly: attempt.attentionOnly,
+		stop:          attempt.stop,
 		Left:          attempt.left,
 		Plays:         attempt.plays,
 		Warnings:      attempt.warnings,

@@ -47,6 +47,7 @@ type loggedAttempt struct {
 	outcome       Outcome
 	left          []string
 	attentionOnly bool // All of its failures only ask for attention; see AttentionError.
+	stop          gateStop
 	locked        bool // It has failed because another run was working.
 }
 
@@ -137,6 +138,7 @@ func (op *loggedOperation) addRunEvent(e Event) {
 		attempt.outcome = e.Outcome
 		attempt.left = e.Left
 		attempt.attentionOnly = e.Waits // The format of the log keeps the former name of Report.AttentionOnly.
+		attempt.stop = gateStop(e.Stopped)
 		attempt.locked = e.Locked
 	}
 }

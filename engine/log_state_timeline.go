@@ -270,6 +270,7 @@ func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 		Effect: spec.Effect, Object: spec.Object, Role: spec.Role,
 		Status: statusAfter[e.Kind], Reason: cmp.Or(e.Error, e.Message),
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: postponement(e),
+		Gate: e.Guards != "" && e.Kind != StepSkipped, guards: guarded(e.Guards), until: e.Until,
 		FromOverlay: e.Overlay != "", Name: e.Overlay, Finally: e.Finally,
 		Changes: e.Changes, Done: e.Done, Removed: e.Removed, Warnings: e.Warnings, Printed: e.Printed,
 		Outputs: loggedOutputs(e.Outputs, spec.Outputs), logged: e.Outputs,

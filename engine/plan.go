@@ -152,6 +152,10 @@ type PlannedStep struct {
 
 	hasOwnCondition bool // The user has written its condition.
 
+	guarding guarded // what it guards, if it is a gate
+	isLookup bool    // It changes nothing, and only gates read its result.
+	isSurvey bool    // It also runs on a host that a gate in an earlier play holds back.
+
 	// Most hosts use the bound step in shared, so hosts alone says nothing about a step. Read these
 	// fields with the methods bound and bounds. A step with each has only items.
 	shared *boundStep

@@ -17,7 +17,7 @@ func (p *Past) describe(plan *Plan) resume.Operation {
 		if play.runsLast { // Each attempt has its own end.
 			continue
 		}
-		described := resume.Play{Name: play.Name, RollsBackBatch: play.OnFailure == "rollback", NeverEnds: precedesWholeRun(play.place)}
+		described := resume.Play{Name: play.Name, RollsBackBatch: play.OnFailure == "rollback", NeverEnds: precedesWholeRun(play.place) || play.guardsLaterPlays()}
 		for _, batch := range play.Batches {
 			var hosts []resume.HostPlay
 			for _, host := range batch {
@@ -77,7 +77,7 @@ func (s *PlannedStep) definition(host string) resume.Definition {
 		ReadOnly:       bound.effect == Reads || bound.repeat == RepeatAsks || onlyWaits,
 		Prepares:       bound.effect == Prepares,
 		TakesLock:      s.takesLock(),
-		MayPostpone:    s.spec.Postpones,
+		MayPostpone:    s.spec.Postpones || s.isLookup,
 		Idempotent:     bound.repeat == RepeatChecks,
 		ActsEachTime:   bound.repeat == RepeatActs,
 		Once:           s.Once,

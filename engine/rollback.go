@@ -25,7 +25,12 @@ const (
 func (x *execution) rollbackBatch(ctx context.Context, p *PlannedPlay, batch []string) {
 	names := x.hostsToRollBack(p, batch)
 	x.keepSharedSteps(p, names)
-	x.forEachHost(names, func(h *hostState) { x.rollback(ctx, p, h) })
+	cause := errors.New("another host of the batch failed")
+	hasFailed := func(name string) bool { return x.hosts[name].err != nil && !x.hosts[name].isAtGate() }
+	if !slices.ContainsFunc(batch, hasFailed) {
+		cause = gateError{&AttentionError{What: "another host of the batch was held back"}}
+	}
+	x.forEachHost(names, func(h *hostState) { x.rollback(ctx, p, h, cause) })
 }
 
 // hostsToRollBack returns the hosts of a batch that are rolled back, as on_failure says.
@@ -82,14 +87,16 @@ func (x *execution) isReliedOn(p *PlannedPlay, step *PlannedStep, rolledBack []s
 //  2. It applies each [Follower] again, the first one first, so that processes read the restored files.
 //  3. It names the steps that cannot be undone in the host's error.
 //
+// cause becomes the error of a host that has none of its own.
+//
 // The first interrupt does not stop it. The second one cancels ctx, and the log then says what was not reverted.
-func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState) {
+func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState, cause error) {
 	hasWork := slices.ContainsFunc(h.applied, func(a *appliedStep) bool { return !a.final })
 	if h.host == nil || !hasWork {
 		return
 	}
 	if h.err == nil {
-		h.err = errors.New("another host of the batch failed")
+		h.err = cause
 	}
 	runOf := func(a *appliedStep) *stepRun {
 		return &stepRun{execution: x, play: p, step: a.step, h: h, started: x.Now(), reverting: true}
@@ -124,6 +131,9 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState) 
 	if len(left) > 0 {
 		complete = false
 		h.err = display.Errorf("%w; the rollback could not undo %s", h.err, strings.Join(left, ", "))
+	}
+	if !complete {
+		h.err = fmt.Errorf("%w", h.err) // If the host had only stopped at a gate, it has failed now.
 	}
 	h.dirty = !complete || x.keepsEarlierChanges(h) || slices.ContainsFunc(h.applied, (*appliedStep).staysOnHost)
 }

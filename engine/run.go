@@ -31,6 +31,10 @@ type Runner struct {
 	// Queries lets a plan run the programs that documents name for queries.
 	Queries bool
 
+	// PassGates lets a plan go on behind closed gates, so that it shows what a run will do once they open.
+	// Each of these gates still says why it is closed. A run ignores this field.
+	PassGates bool
+
 	// Notify sends messages about the end of a run, and returns an event for each. It is called
 	// before the run's last event, so that the log has them. It may be nil.
 	Notify func(ctx context.Context, rep *Report) []Event
@@ -124,6 +128,7 @@ type execution struct {
 	secrets *secrets        // those of the plan, and values that expressions derive from them during the run
 	actions Registry        // of the plan, and of earlier attempts
 	specs   map[string]Spec // by step
+	gates   []plannedGate
 
 	hosts    map[string]*hostState
 	others   []*hostState  // hosts that no play works on: --limit excludes them, or only steps of other hosts run there
@@ -169,6 +174,7 @@ func newExecution(r *Runner, plan *Plan) *execution {
 		plan:            plan,
 		secrets:         plan.secrets.clone(),
 		specs:           plan.specs(),
+		gates:           plan.plannedGates(),
 		outputReads:     sync.OnceValue(plan.readOutputs),
 		hosts:           map[string]*hostState{},
 		views:           map[string]map[string]any{},

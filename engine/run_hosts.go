@@ -22,13 +22,13 @@ type hostState struct {
 	lockLost bool // The lock was lost, and this is logged.
 	facts    any  // see Runner.Gather
 
-	entered   []string          // the plays that have started on the host
-	postponed map[string]string // by play: why a step has left it to a later run
-	results   map[string]*stepResult
-	reports   []*StepReport
-	applied   []*appliedStep // in the order of Apply
-	findings  []actionFinding
-	due       time.Time // when a run will next have something to do
+	entered    []string // the plays that have started on the host
+	isHeldBack bool     // One of the reports says why a gate has postponed work on the host.
+	results    map[string]*stepResult
+	reports    []*StepReport
+	applied    []*appliedStep // in the order of Apply
+	findings   []actionFinding
+	due        time.Time // when a run will next have something to do
 
 	areRestartsChecked bool         // The run has looked ahead to all restarts on the host.
 	refusedIn          *PlannedPlay // A step of this play was refused on the host before it began.
@@ -51,14 +51,7 @@ type hostState struct {
 }
 
 func newHostState(name string) *hostState {
-	return &hostState{name: name, results: map[string]*stepResult{}, postponed: map[string]string{}}
-}
-
-// postpone records why a play ends on the host for now. The first reason counts.
-func (h *hostState) postpone(play, reason string) {
-	if h.postponed[play] == "" {
-		h.postponed[play] = reason
-	}
+	return &hostState{name: name, results: map[string]*stepResult{}}
 }
 
 // appliedStep is a step whose Apply was called, by this run or by earlier attempts.

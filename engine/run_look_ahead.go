@@ -57,14 +57,10 @@ func (s *stepRun) newForesight(later []*stepRun) *foresight {
 func (s *stepRun) lookAhead(ctx context.Context) placeChange {
 	f := s.newForesight(s.laterSteps())
 	defer f.forget()
-	var postponed *PlannedPlay
 	for _, later := range f.later {
 		switch step := later.step; {
-		case later.play == postponed: // An earlier step would end this play.
 		case step.spec.Postpones:
-			if f.check(ctx, later) == nil && f.result(later).postponed != "" {
-				postponed = later.play
-			}
+			_ = f.check(ctx, later) // If the gate is closed, the steps behind it will find that they do not run.
 		case s.step.placed.counts(step, s.h.name):
 			if f.check(ctx, later) != nil && step.bound(s.h.name).effect == Changes {
 				f.outcome.add(s.h.name, step.spec, nil)
@@ -151,7 +147,10 @@ func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error
 	if err != nil {
 		return nil, err
 	}
-	result := &stepResult{status: StatusOK, outputs: res.Outputs, unknown: res.Unknown, postponed: res.Postponed}
+	result := &stepResult{status: StatusOK, outputs: res.Outputs, unknown: res.Unknown}
+	if !s.passesGate() {
+		result.postponed = res.Postponed
+	}
 	if len(res.Changes) > 0 {
 		result.status, result.changes = StatusChanged, res.Changes
 		f.record(s.step, res.Changes)
@@ -159,8 +158,11 @@ func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error
 	return result, nil
 }
 
-// wouldRun reports whether a later step is enabled and its condition is true.
+// wouldRun reports whether a later step is enabled, no gate holds it back, and its condition is true.
 func (f *foresight) wouldRun(ctx context.Context, s *stepRun) (bool, error) {
+	if reason, _ := s.heldBack(); reason != "" {
+		return false, nil
+	}
 	when := s.step.bound(s.h.name).when
 	if s.step.Off != "" || when == nil {
 		return s.step.Off == "", nil

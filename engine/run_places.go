@@ -31,7 +31,7 @@ type placeChange struct {
 
 	Down      bool `expr:"down" json:"down,omitempty" doc:"whether the host's control plane does not work before the change"`
 	Emergency bool `expr:"emergency" json:"emergency,omitempty" doc:"whether the before_run and before_host hooks are skipped"`
-	Failed    bool `expr:"failed" json:"failed,omitempty" doc:"whether the work has failed or was interrupted"`
+	Failed    bool `expr:"failed" json:"failed,omitempty" doc:"whether the work or an earlier hook has failed, or was interrupted"`
 }
 
 // add records the changes of one step on a host.
@@ -182,6 +182,26 @@ func (s *stepRun) afterHost() placeChange {
 	return c
 }
 
+// tellHooksOfFailure sets change.failed for the remaining hooks in finally, once a step there has failed on the host.
+func (x *execution) tellHooksOfFailure(p *PlannedPlay, h *hostState) {
+	hasFailed := func(r *StepReport) bool {
+		return r.Play == p.Name && r.Finally && r.Status == StatusFailed && !r.Tolerated && !r.Gate
+	}
+	if !slices.ContainsFunc(h.reports, hasFailed) {
+		return
+	}
+	for _, step := range stepsOn(h.name, p.Finally) {
+		if !step.placed.opens() {
+			continue
+		}
+		if c := x.changeAt(h.name, step.ID); c.Active {
+			c.Failed = true
+			opener := &stepRun{execution: x, play: p, step: step, h: h}
+			opener.setResult(&stepResult{status: StatusOK, outputs: c})
+		}
+	}
+}
+
 // afterRun returns the output of after_run, which is active on one host only.
 func (s *stepRun) afterRun() placeChange {
 	s.mu.Lock()
@@ -266,49 +286,6 @@ func (x *execution) postponedUntouched(plays []PlannedPlay, hosts []string) bool
 		}
 	}
 	return true
-}
-
-// postponeRun makes the postponement of a step at a place that of the whole run: the later stages of a rotation
-// must not begin without an earlier one. If earlier attempts have left a host half done, that comes first, and the
-// returned result only warns.
-func (s *stepRun) postponeRun(status Status, res Result) Result {
-	isOwnAnswer := status != StatusSkipped || s.keepsLoggedResult
-	if res.Postponed == "" || s.step.placed == nil || !isOwnAnswer {
-		return res
-	}
-	mustFinish := s.hasHalfDoneHost()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !mustFinish {
-		s.places.postponed = cmp.Or(s.places.postponed, res.Postponed)
-		return res
-	}
-	s.places.closed = cmp.Or(s.places.closed, res.Postponed)
-	warning := display.Message("this run finishes the hosts that are half done, and begins no other: %s", res.Postponed)
-	res.Postponed, res.Warnings = "", append(slices.Clone(res.Warnings), warning)
-	return res
-}
-
-// hasHalfDoneHost reports whether earlier attempts have left a host half done, in this batch or in a later one.
-func (s *stepRun) hasHalfDoneHost() bool {
-	if len(s.plan.past.plays) == 0 {
-		return false
-	}
-	current := slices.IndexFunc(s.plan.Plays, func(p PlannedPlay) bool { return p.Name == s.play.Name })
-	for i, play := range s.plan.Plays[current:] {
-		hosts := play.Hosts()
-		if i == 0 {
-			hosts = play.hostsFromBatchOf(s.h.name)
-		}
-		for _, host := range hosts {
-			at := s.plan.past.play(host, play.Name)
-			isHalfDone := at.OwesFinally || at.HasChanges && at.Revertible
-			if isHalfDone && !precedesWholeRun(play.place) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // lastPlays runs the plays that end each attempt, also after a failure or a first interrupt.

@@ -97,11 +97,11 @@ func (x *execution) batchGoesOn(ctx context.Context, p *PlannedPlay, names []str
 
 // stepOnBatch runs a step on the hosts of a batch.
 func (x *execution) stepOnBatch(ctx context.Context, p *PlannedPlay, step *PlannedStep, names []string) {
-	if !step.Once {
+	if !step.Once && !step.asks() {
 		x.forEachHost(names, func(h *hostState) { x.stepOnHost(ctx, p, step, h) })
 		return
 	}
-	// The hosts take turns, because each of them only runs the step if none before it has.
+	// The hosts take turns, because each of them only runs the step if none before it has, or a person answers for each.
 	for _, name := range names {
 		if x.batchGoesOn(ctx, p, names) {
 			x.stepOnHost(ctx, p, step, x.hosts[name])
@@ -136,7 +136,13 @@ func (x *execution) endPlay(ctx context.Context, p *PlannedPlay, names []string)
 		if ctx.Err() != nil {
 			break
 		}
-		x.forEachHost(names, func(h *hostState) { x.finallyOnHost(ctx, p, &p.Finally[i], h) })
+		step, together := &p.Finally[i], max(1, len(names))
+		if step.asks() { // A person answers for one host after the other.
+			together = 1
+		}
+		for hosts := range slices.Chunk(names, together) {
+			x.forEachHost(hosts, func(h *hostState) { x.finallyOnHost(ctx, p, step, h) })
+		}
 	}
 	x.forEachHost(names, func(h *hostState) {
 		cancelled := h.err == nil && ctx.Err() != nil
@@ -172,9 +178,10 @@ func (x *execution) finallyStep(ctx context.Context, p *PlannedPlay, step *Plann
 	x.step(ctx, p, step, h)
 
 	// A harmless command counts as well, because it may have been there to clean up.
-	failedHalfway := h.err != nil && len(h.applied) > appliedBefore
+	failedHalfway := h.err != nil && !h.isAtGate() && len(h.applied) > appliedBefore
 	h.dirty = wasDirty || failedHalfway
 	h.applied = h.applied[:appliedBefore]
+	x.tellHooksOfFailure(p, h)
 	switch {
 	case earlierErr != nil && h.err != nil:
 		h.err = fmt.Errorf("%w; then %v", earlierErr, h.err)

@@ -33,6 +33,8 @@ type Report struct {
 
 	// Deprecated: use AttentionOnly.
 	Waits bool
+
+	stop gateStop
 }
 
 // PlayReport is a play with the hosts that it works on.
@@ -44,7 +46,10 @@ type PlayReport struct {
 
 // AttentionError fails a step because somebody has to do something elsewhere first.
 // Nothing is broken, and the same run can continue later.
-type AttentionError struct{ What string }
+type AttentionError struct {
+	What     string
+	Declined bool // The user has answered a question with no.
+}
 
 func (e *AttentionError) Error() string { return e.What }
 
@@ -84,6 +89,7 @@ type StepReport struct {
 	FromOverlay  bool   // an overlay of the user has inserted it, see Runner.FromOverlay
 	Tolerated    bool   // it failed with on_error: warn, and the run continued
 	Postponed    string // why this step has ended the play on the host, to be done by a later run
+	Gate         bool   // it is a gate, or only looks something up for one
 	Withheld     string // the program that the plan did not run, because a document names it
 	DependsOn    string // if it is pending: the step whose result decides what it does, if that is known
 	Subject      string // if it is pending: the file or service that its arguments name, or ""
@@ -100,6 +106,9 @@ type StepReport struct {
 	Started      time.Time
 	Duration     time.Duration // of all attempts, with the pauses between them
 
+	guards guarded   // what the step guards, or the gate that has held it back
+	until  time.Time // see Result.Until
+
 	public bool           // no output may be secret
 	logged map[string]any // the outputs in a log
 }
@@ -110,16 +119,6 @@ func (s *StepReport) PublicOutputs() map[string]any {
 		return s.logged
 	}
 	return publicOutputs(Result{Outputs: s.Outputs, Public: s.public})
-}
-
-// Postponed returns the hosts on which work was left to a later run: not those where nothing is
-// due yet.
-func (rep *Report) Postponed() []string {
-	postpones := func(s *StepReport) bool { return s.Postponed != "" }
-	return slices.DeleteFunc(slices.Clone(rep.Order), func(name string) bool {
-		notDueYet := rep.Hosts[name].Due.After(rep.Run.Started)
-		return notDueYet || !slices.ContainsFunc(rep.Steps[name], postpones)
-	})
 }
 
 // report builds the report of the run, sends the messages about it, and emits the last event.
@@ -141,6 +140,7 @@ func (x *execution) report(ctx context.Context) *Report {
 	rep.Outcome = x.outcome(rep, len(failures) > 0, interrupted)
 	rep.AttentionOnly = onlyNeedAttention(failures)
 	rep.Waits = rep.AttentionOnly
+	rep.stop = x.stopAtGate(failures)
 
 	errs := &multierror.Error{ErrorFormat: display.Errors}
 	errs = multierror.Append(errs, failures...)
@@ -153,11 +153,14 @@ func (x *execution) report(ctx context.Context) *Report {
 	rep.addLeftOut(x.leftOut, x.readLeftOut)
 	x.actions.conclude(rep)
 	x.notify(ctx, rep, errs.ErrorOrNil())
-	x.emit(Event{Kind: RunFinished, Outcome: rep.Outcome, Left: rep.Left, Waits: rep.AttentionOnly, Locked: IsLocked(errs.ErrorOrNil())})
+	x.emit(Event{
+		Kind: RunFinished, Outcome: rep.Outcome, Left: rep.Left,
+		Waits: rep.AttentionOnly, Stopped: string(rep.stop), Locked: IsLocked(errs.ErrorOrNil()),
+	})
 
 	if x.logErr != nil { // The last event may have caused this, so the outcome is decided again.
 		errs = multierror.Append(errs, x.logErr)
-		rep.Outcome = OutcomeUnchanged
+		rep.Outcome, rep.stop = OutcomeUnchanged, ""
 		if x.anyChanged() {
 			rep.Outcome = OutcomePartial
 		}

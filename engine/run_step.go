@@ -86,8 +86,7 @@ func (s *stepRun) run(ctx context.Context) {
 // skipIfNotToRun ends a step that does not run on this host whatever its condition says, and reports
 // whether it has. This is where a resumed run skips what an earlier attempt has done.
 func (s *stepRun) skipIfNotToRun(ctx context.Context) bool {
-	reason, reported := s.postponed()
-	postponed := reason != "" && !s.inFinally()
+	reason, guards := s.heldBack()
 	s.mu.Lock()
 	ranOn := s.ranOn[s.step.ID]
 	s.mu.Unlock()
@@ -98,48 +97,16 @@ func (s *stepRun) skipIfNotToRun(ctx context.Context) bool {
 		s.markDone()
 	case s.step.Off != "":
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "disabled: " + s.step.Off, Disabled: true}, Result{})
-	case postponed && reported:
+	case reason != "" && s.h.isHeldBack:
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: postponedPrefix + reason}, Result{})
-	case postponed:
-		s.end(StatusSkipped, Event{Kind: StepSkipped}, Result{Postponed: reason})
+	case reason != "": // The gate has run on another host, so the report of this one does not have the reason yet.
+		s.end(StatusSkipped, Event{Kind: StepSkipped, Guards: string(guards)}, Result{Postponed: reason})
 	case ranOn != "" && ranOn != s.h.name:
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "it runs once, on " + ranOn}, Result{})
 	default:
 		return false
 	}
 	return true
-}
-
-// postponed returns why an earlier step has ended the play on this host, or "". reported is false if that
-// step has run once on another host, so that the report of this host does not have the reason yet.
-func (s *stepRun) postponed() (reason string, reported bool) {
-	if reason := s.h.postponed[s.play.Name]; reason != "" {
-		return reason, true
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.places.postponed != "" { // A step at a place has ended the whole run.
-		return s.places.postponed, len(s.h.postponed) > 0
-	}
-	if len(s.ranOn) == 0 && len(s.plan.past.steps) == 0 { // No step with once has a result yet.
-		return "", false
-	}
-	if s.playIsHalfDone() {
-		return "", false
-	}
-	for i := range s.play.Steps {
-		step := &s.play.Steps[i]
-		if !step.Once || !step.spec.Postpones {
-			continue
-		}
-		for _, item := range step.itemsFor(s.h.name) {
-			passed := s.h.results[item.ID] != nil
-			if reason := s.sharedResult(s.h.name, item.ID).postponed; passed && reason != "" {
-				return reason, false
-			}
-		}
-	}
-	return "", false
 }
 
 // inFinally reports whether the step is in finally of its play.
@@ -247,21 +214,16 @@ func (s *stepRun) event(e Event) {
 
 // end records how the step has ended: for expressions, for the report, and with the event e for the log.
 func (s *stepRun) end(status Status, e Event, res Result) {
-	res = s.postponeRun(status, res)
-	result := &stepResult{status: status, tolerated: e.Tolerated, outputs: res.Outputs, noticed: res.Noticed, postponed: res.Postponed}
+	res, closed := s.applyGate(status, res)
+	result := &stepResult{status: status, tolerated: e.Tolerated, outputs: res.Outputs, noticed: res.Noticed, postponed: closed}
 	result.unknown = res.Unknown
 	result.changes = slices.Concat(s.intent, e.Changes)
 	s.setResult(s.resultInOperation(result, res))
 
-	tooLateToPostpone := res.Postponed != "" && !s.keepsLoggedResult && s.playIsHalfDone()
-	if tooLateToPostpone {
-		warning := "not postponed, because the run that this one resumes has already changed something here: " + res.Postponed
-		res.Warnings = append(slices.Clone(res.Warnings), warning)
-		res.Postponed = ""
-	}
+	e.Guards = cmp.Or(e.Guards, string(s.step.guarding))
 	if res.Postponed != "" {
-		e.Message = postponedPrefix + res.Postponed
-		s.h.postpone(s.play.Name, res.Postponed)
+		e.Message, e.Until = postponedPrefix+res.Postponed, res.Until
+		s.h.isHeldBack = true
 	}
 	res.Warnings = withNew(nil, slices.Concat(res.Warnings, s.warnings, s.unconfinedWarnings(status)))
 	s.h.addFindings(s.step, status, e.Tolerated, res.Findings)
@@ -303,6 +265,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 
 		Status: status, Reason: e.Message,
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: res.Postponed,
+		Gate: s.step.guarding != notAGate || s.step.isLookup, guards: guarded(e.Guards), until: e.Until,
 		Changes: e.Changes, Done: e.Done, Warnings: res.Warnings, Printed: e.Printed,
 		SavesIn: s.savesIn, Removed: e.Removed,
 		Outputs: res.Outputs, public: res.Public,

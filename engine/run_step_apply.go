@@ -31,6 +31,10 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 			s.succeed(ctx, applied, res)
 			return
 		}
+		if s.isUnanswered(ctx, err) {
+			s.end(StatusFailed, Event{Kind: StepFailed, Error: "not answered", Attempt: s.attempt, CutOff: true, Waits: true}, Result{})
+			return
+		}
 		mayRetry := s.attempt < retry.Attempts && ctx.Err() == nil && !s.halted(ctx)
 		if !mayRetry || isPermanent(err) || !s.waitForRetry(ctx, delay, err) {
 			s.h.aborted = ctx.Err() != nil
@@ -129,7 +133,7 @@ func (s *stepRun) succeed(ctx context.Context, applied bool, res Result) {
 		s.fail(ctx, err, Result{})
 		return
 	}
-	s.end(status, e, res)
+	s.end(status, e, s.withDueWork(ctx, res))
 }
 
 // doubtAboutProblems returns an error if a step reports problems, and the run has lost its host or was cancelled. An

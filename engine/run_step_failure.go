@@ -26,6 +26,9 @@ func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 	}
 	s.noteFailure()
 	s.h.err = hostError{withLabel(s.step.ID+onMachine(s.step.On), err)}
+	if s.waitsForPerson(err) {
+		s.h.err, failed.Waits = gateError{s.h.err}, true
+	}
 	s.end(StatusFailed, failed, res)
 }
 

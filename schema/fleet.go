@@ -6,7 +6,7 @@ type Fleet struct {
 	Name       Text           `yaml:"name" examples:"[stores]" doc:"the fleet's name in the run directory, notifications and metrics; by default the name of this file"`
 	Clusters   []FleetCluster `yaml:"clusters" required:"true" examples:"[[{inventory: dev.yaml}, {inventory: prod.yaml}]]" doc:"the clusters"`
 	Waves      []Wave         `yaml:"waves" examples:"[[{name: canary, selector: {env: dev}, soak: 1h}, {name: rest, parallel: 5}]]" doc:"groups of clusters that are changed one after the other; by default one wave with all clusters"`
-	Retries    int            `yaml:"retries" default:"2" min:"0" max:"10000" doc:"how many times a rollout retries a cluster that is offline, busy or postponed"`
+	Retries    int            `yaml:"retries" default:"2" min:"0" max:"10000" doc:"how many times a rollout retries a cluster that is offline, busy or held back"`
 	RetryAfter Duration       `yaml:"retry_after" default:"15s" doc:"the delay between retries"`
 	Resume     bool           `yaml:"resume" default:"true" doc:"whether a rollout resumes a run that was killed or interrupted; otherwise that cluster counts as failed"`
 

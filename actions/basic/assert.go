@@ -5,13 +5,14 @@ import (
 	"errors"
 
 	"certbook/engine"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
 // Assert fails unless a value is true.
 type Assert struct {
 	That      bool   `yaml:"that" required:"true" doc:"the condition, an expression: \"${steps.expiry.expired == 0}\""`
-	Attention bool   `yaml:"attention" doc:"treat a false condition as a request for manual action; if it alone stops a run before any change, the exit code is 3"`
+	Attention bool   `yaml:"attention" doc:"make the step a gate: while the condition is false, the run waits for a person, with exit code 3"`
 	Message   string `yaml:"message" default:"the assertion does not hold" doc:"the message if it is false"`
 	Warning   string `yaml:"warning" doc:"an optional warning if it is true"`
 }
@@ -19,7 +20,11 @@ type Assert struct {
 // AssertSpec describes the action assert.
 func AssertSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &Assert{} },
+		New: func(engine.Workspace) engine.Action { return &Assert{} },
+		IsGate: func(with schema.Arguments) bool {
+			attention := with["attention"]
+			return !attention.IsNull() && attention.Plain() != false
+		},
 		Scope:   engine.ScopeAnyHost,
 		Summary: "fail unless an expression is true",
 		Doc: `Does not access the host. In a plan, an assertion about the result of a step that

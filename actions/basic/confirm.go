@@ -3,6 +3,8 @@ package basic
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"certbook/engine"
 	"certbook/schema"
@@ -15,6 +17,7 @@ type Confirm struct {
 	Unattended string `yaml:"unattended" enum:"postpone|pass" doc:"what to do in an unattended run; by default the step passes with a warning"`
 
 	operator Operator
+	host     string // It is "" if the question is for all hosts.
 	answered bool
 }
 
@@ -36,8 +39,9 @@ func ConfirmSpec(ask func(ctx context.Context, question string) (bool, error)) e
 // ConfirmSpec describes the action confirm.
 func (o Operator) ConfirmSpec() engine.Spec {
 	return engine.Spec{
-		New:    func(engine.Workspace) engine.Action { return &Confirm{operator: o} },
+		New:    func(w engine.Workspace) engine.Action { return &Confirm{operator: o, host: w.Host} },
 		Effect: engine.Waits,
+		IsGate: func(schema.Arguments) bool { return true },
 		PostponesWith: func(with schema.Arguments) bool {
 			choice, given := with["unattended"]
 			return given && !choice.IsNull() && choice.Plain() != "pass"
@@ -46,7 +50,9 @@ func (o Operator) ConfirmSpec() engine.Spec {
 		Object:  "confirmation",
 		Scope:   engine.ScopeAnyHost,
 		Summary: "ask for confirmation before continuing",
-		Doc: `Asks on the terminal, and fails unless the answer is yes. With --yes it does not ask; without a terminal and without --yes it fails.
+		Doc: `Asks on the terminal, for one host after the other. Any answer but yes stops the run
+as on_failure says. With --yes it does not ask; without a terminal and without --yes
+it fails. The step is a gate; see docs/gates.md.
 
 Timers and rollouts cannot prompt. With unattended: postpone, the step then acts
 like postpone, so it must come before the steps that change the host. Otherwise it
@@ -85,14 +91,23 @@ func (a *Confirm) record() string {
 	return "asked: " + a.Message
 }
 
+// question returns the message with the name of its host in front, unless that is one of its words.
+func (a *Confirm) question() string {
+	words := strings.FieldsFunc(a.Message, func(r rune) bool { return strings.ContainsRune(" ,:;?!()'\"", r) })
+	if a.host == "" || slices.Contains(words, a.host) {
+		return a.Message
+	}
+	return a.host + ": " + a.Message
+}
+
 // Apply implements engine.Applier.
 func (a *Confirm) Apply(ctx context.Context, _ engine.Host) error {
-	yes, err := a.operator.Ask(ctx, a.Message)
+	yes, err := a.operator.Ask(ctx, a.question())
 	if err != nil {
 		return err
 	}
 	if !yes {
-		return fmt.Errorf("answered no to %q", a.Message)
+		return &engine.AttentionError{What: fmt.Sprintf("answered no to %q", a.Message), Declined: true}
 	}
 	a.answered = true
 	return nil

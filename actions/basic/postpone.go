@@ -18,11 +18,12 @@ func PostponeSpec() engine.Spec {
 		New:       func(engine.Workspace) engine.Action { return &Postpone{} },
 		Postpones: true,
 		Scope:     engine.ScopeAnyHost,
-		Summary:   "end the play on this host without an error, and leave the rest to a later run",
+		Summary:   "leave the work on this host to a later run, without an error",
 		Doc: `For days and times, use maintenance-window. For any other reason to wait, give this
 step a condition (when). If it is true, the other steps of the play are skipped on
-this host, except those in finally. The plan and the report show the reason, and the
-exit code is 0. Later plays run as usual.
+this host, except those in finally. If only other gates follow in its play, or
+nothing, the later plays are skipped too. The plan and the report show the reason,
+and the exit code is 0. See docs/gates.md.
 
 The step must come before the steps that change the host, so that no host is left
 half done. For the same reason a resumed run does not postpone a play that has

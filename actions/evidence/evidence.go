@@ -195,8 +195,8 @@ func (e Evidence) verdict(found overview.Overview, counted tally) (title, verdic
 		return title, "Nothing has been changed yet", none
 	case rep.Outcome == "":
 		return title, "Not finished", minor
-	case rep.AttentionOnly && rep.Outcome == engine.OutcomeUnchanged:
-		return title, capital(report.Waiting()), minor
+	case rep.IsWaiting():
+		return title, capital(report.Ending(rep)), minor
 	case rep.Outcome != engine.OutcomeOK:
 		return title, capital(report.Outcome(rep.Outcome)), bad
 	}

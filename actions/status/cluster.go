@@ -26,7 +26,7 @@ type Cluster struct {
 	Outcome engine.Outcome       `json:"outcome" enum:"ok|unchanged|reverted|partial|interrupted|running|cut off" doc:"how it ended"`
 	ByCheck bool                 `json:"by_check,omitempty" doc:"whether it was a check that has sent no notification and written no metrics"`
 	Error   string               `json:"error,omitempty" doc:"why it failed"`
-	Waits   bool                 `json:"waits,omitempty" doc:"it only waits for someone, such as the owner of an external CA"`
+	Waits   bool                 `json:"waits,omitempty" doc:"it only waits for someone, such as an approver or the owner of an external CA"`
 	Run     *Run                 `json:"run,omitempty" doc:"the last run; checks that found nothing to do are not counted"`
 	NextDue time.Time            `json:"next_due,omitzero" doc:"when the next certificate is due to be renewed"`
 	Hosts   []overview.HostCheck `json:"hosts" doc:"what was found on each host, as in 'certbook check -o json'"`
@@ -93,7 +93,7 @@ func (c Cluster) Name() string {
 }
 
 // onlyWaits reports whether the last run or check has stopped because somebody else has to act, which is no failure.
-func (c Cluster) onlyWaits() bool { return c.Waits && c.Outcome == engine.OutcomeUnchanged }
+func (c Cluster) onlyWaits() bool { return c.Waits }
 
 // runHasWaited reports the same of the last run, which a check may have followed.
 func (c Cluster) runHasWaited() bool {

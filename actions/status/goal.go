@@ -36,7 +36,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	}
 	operation := runs.Operation(run)
 	g := Stopped{Operation: operation, Halfway: operation.Unfinished()}.goal(scope)
-	g.needsFix = g.needsFix || rep.Outcome == engine.OutcomeUnchanged
+	g.needsFix = (g.needsFix || rep.Outcome == engine.OutcomeUnchanged) && !rep.IsWaiting()
 	_, failed := failedStepIn(rep)
 	g.hookFailed = failed != nil && failed.FromOverlay
 
@@ -44,9 +44,10 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	leavesNothing := rep.Outcome == engine.OutcomeUnchanged || rep.Outcome == engine.OutcomeReverted
 	isLockedOut := engine.IsLocked(rep.Err) || errors.As(rep.Err, new(*engine.AbandonedError))
 	gateRefused := failed != nil && actions.RoleOf(failed.Action) == engine.RoleGuardsHealth
+	errorSaysWhatToDo := rep.AttentionOnly && !rep.IsDeclined() || isLockedOut
 	var mistake interface{ NeedsEdit() }
 	switch wayOut := wayOutOf(rep.Err); {
-	case errors.As(rep.Err, new(*engine.ObsoleteError)), leavesNothing && (rep.AttentionOnly || isLockedOut):
+	case errors.As(rep.Err, new(*engine.ObsoleteError)), leavesNothing && errorSaysWhatToDo:
 		g.finish, g.instead = advice.Advice{}, advice.Advice{}
 	case rep.NeedsAnswer():
 		g.finish = advice.Advice{}

@@ -107,6 +107,8 @@ func ending(r *history.Run, rep *engine.Report) string {
 		return display.Message("killed while changing %s", display.Names(busy, most))
 	case r.Outcome == engine.OutcomeInterrupted:
 		return display.Message("interrupted")
+	case r.Waits:
+		return display.Message("held back on %s", display.Names(failed, most))
 	case len(failed) == 0:
 		return display.Message("failed")
 	}

@@ -11,6 +11,7 @@ import (
 	"certbook/actions/status/internal/news"
 	"certbook/engine"
 	"certbook/engine/notify"
+	"certbook/engine/report"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
@@ -203,6 +204,14 @@ func shortLine(text string) string {
 		return text
 	}
 	return display.Short(text[:command[0]]+" ...", maxLine)
+}
+
+// waiting takes the place of outcome for a run that has only stopped because somebody has to act first.
+func waiting(o engine.Outcome) string {
+	if o == engine.OutcomeUnchanged {
+		return report.Waiting()
+	}
+	return display.Message("waiting for you")
 }
 
 // outcome says how a run or check ended.

@@ -65,7 +65,7 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 	c.visit = visit{started: rep.Run.Started, origin: originOfThreshold(in), partial: in.Limit != ""}
 	c.visit.isRenewal = in.Playbook == advice.Renew
 	if rep.Err != nil {
-		c.Error, c.Waits = report.Failures(rep), rep.AttentionOnly
+		c.Error, c.Waits = report.Failures(rep), rep.IsWaiting()
 	}
 	for _, host := range rep.Order {
 		c.visit.worked = append(c.visit.worked, c.hostName(host))
@@ -161,7 +161,7 @@ func observe(rep *engine.Report, host string, in *engine.Invocation, ended time.
 			seen.OnlyFiles = in.Playbook == advice.CheckOnly && slices.Contains(in.Set, "verify_served=false")
 		}
 	}
-	hasFailed := !rep.Run.Plan && rep.Outcome != engine.OutcomeOK && !rep.AttentionOnly
+	hasFailed := !rep.Run.Plan && rep.Outcome != engine.OutcomeOK && !rep.IsWaiting()
 	if n := len(steps); hasFailed && n > 0 && steps[n-1].Started.Before(rep.Run.Started) { // Only an earlier attempt was there.
 		seen.At = steps[n-1].Started
 	}

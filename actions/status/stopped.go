@@ -207,7 +207,7 @@ func (s Stopped) forDiagnosis(scope advice.Scope) *diagnosis.Stopped {
 // hasFailed reports whether the last attempt has ended by itself, and was not interrupted or killed.
 func (s Stopped) hasFailed() bool {
 	r := s.Last()
-	return !r.Finished.IsZero() && r.Outcome != engine.OutcomeInterrupted
+	return !r.Finished.IsZero() && r.Outcome != engine.OutcomeInterrupted && !r.Waits
 }
 
 func (s Stopped) wasStoppedByGate() bool {

@@ -91,7 +91,7 @@ func (c Cluster) filesOnly() (names []string) {
 // checkResult says how the last check ended. One that came to its end is only called ok if nothing needed attention.
 func (c Cluster) checkResult(l display.Language) string {
 	if c.onlyWaits() {
-		return l.Text(report.Waiting())
+		return l.Text(waiting(c.Outcome))
 	}
 	if c.Outcome == engine.OutcomeOK && !c.hostsAreFine() {
 		return l.Say("something needs attention")
@@ -261,8 +261,8 @@ func (c Cluster) describeRuns(l report.Style, now time.Time, line func(name, tex
 		if r.Postponed && r.Outcome == engine.OutcomeOK {
 			text = l.Say("%s, %s: postponed", r.Playbook, l.Until(r.Ended, now))
 		}
-		if r.Outcome == engine.OutcomeUnchanged && c.runHasWaited() {
-			text = fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(report.Waiting()))
+		if c.runHasWaited() {
+			text = fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(waiting(r.Outcome)))
 		}
 		if r.Renewed > 0 {
 			text = l.Say("%s, renewed %s", text, l.Count(r.Renewed, "certificate"))

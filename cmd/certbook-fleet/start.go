@@ -98,7 +98,7 @@ func startCommand(conn *connection) *cobra.Command {
 	o.flags(cmd.Flags())
 	show.flags(cmd.Flags())
 	cmd.Flags().BoolVar(&anew, "restart", false, "begin a new rollout, without the approvals and failed runs of the last one; unhealthy clusters still stop it")
-	cmd.Flags().StringSliceVar(&o.dismiss, "dismiss", nil, "continue even if these `clusters` are unhealthy, offline or postponed")
+	cmd.Flags().StringSliceVar(&o.dismiss, "dismiss", nil, "continue even if these `clusters` are unhealthy, offline or held back")
 	return cmd
 }
 

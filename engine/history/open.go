@@ -53,7 +53,7 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 			by = all.Operation(r)
 		}
 		origin := by.First().Origin
-		repeats := origin.Undoes == "" && covers(origin.Playbook, first.Origin.Playbook) && !r.Postponed
+		repeats := origin.Undoes == "" && covers(origin.Playbook, first.Origin.Playbook) && !r.isHeldBack
 		if !origin.BreakLock && !retries && !repeats {
 			continue
 		}

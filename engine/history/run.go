@@ -25,10 +25,12 @@ type Run struct {
 	Hosts     []string
 	InFlight  map[string]string // by host: the step that was changing it
 	Postponed bool              // it has left work to a later run
+	Waits     bool              // see [engine.Report.IsWaiting]
 
 	changed     map[string]string // by host: the first step that started to change it
 	midway      map[string]bool   // hosts where it has stopped or failed before the end
 	hasReplaced bool
+	isHeldBack  bool // see [engine.Report.Holds]
 }
 
 // Run reads the run that Find returns for a name. A log that was tampered with is an error;
@@ -87,6 +89,7 @@ func (r *Run) addReport(report *engine.Report) {
 	r.Outcome = report.Outcome
 	r.Hosts = report.Order
 	r.Postponed = len(report.Postponed()) > 0
+	r.Waits, r.isHeldBack = report.IsWaiting(), len(report.Holds()) > 0
 	r.midway = map[string]bool{}
 	for name, h := range report.Hosts {
 		if h.Outcome != engine.OutcomeOK && h.Outcome != engine.OutcomeReverted {
@@ -149,6 +152,9 @@ func (r *Run) Ended() string {
 	text := r.State()
 	if r.Postponed {
 		text += ", postponed"
+	}
+	if r.Waits && r.Outcome != engine.OutcomeUnchanged {
+		text += ", stopped at a gate"
 	}
 	if r.Finished.IsZero() {
 		for _, host := range slices.Sorted(maps.Keys(r.InFlight)) {

@@ -26,8 +26,11 @@ func writeHostStates(w io.Writer, rep *engine.Report, s Style) {
 
 func hostState(rep *engine.Report, host string, s Style) string {
 	h, steps := rep.Hosts[host], rep.Steps[host]
-	isCutShort := h.Outcome == engine.OutcomeInterrupted || h.Outcome == engine.OutcomeStopped
+	isAtGate := rep.IsWaiting() && h.Err != nil
+	isCutShort := h.Outcome == engine.OutcomeInterrupted || h.Outcome == engine.OutcomeStopped || isAtGate
 	switch {
+	case isAtGate && h.Outcome == engine.OutcomeReverted:
+		return s.paint(yellow, s.Say("rolled back"))
 	case h.Unreachable && h.Outcome == engine.OutcomeUnchanged:
 		return s.paint(red, s.Say("cannot be reached"))
 	case isCutShort && !slices.ContainsFunc(steps, mayHaveChangedHost):
@@ -68,6 +71,6 @@ func hasRenewed(step *engine.StepReport) bool {
 func mayHaveChangedHost(step *engine.StepReport) bool {
 	afterApply := []engine.Status{engine.StatusChanged, engine.StatusFailed, engine.StatusReverted}
 	wasApplied := slices.Contains(afterApply, step.Status)
-	isHook := step.FromOverlay && step.Effect != engine.Reads // A harmless one may have drained the node.
+	isHook := step.FromOverlay && step.Effect != engine.Reads && !step.Gate // A harmless one may have drained the node.
 	return (step.Effect == engine.Changes || isHook) && wasApplied
 }

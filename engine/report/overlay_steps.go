@@ -25,7 +25,7 @@ func overlayLines(rep *engine.Report, s Style) (list []Line) {
 			mayHaveChanged := step.Status == engine.StatusChanged || step.Status == engine.StatusFailed
 			hostHasFinished := rep.Hosts[host].Outcome == engine.OutcomeOK || hasFinishedPlay(rep, host, step.Play)
 			switch {
-			case isOpen && mayHaveChanged && !step.Finally && !hostHasFinished:
+			case isOpen && mayHaveChanged && !step.Finally && !step.Gate && !hostHasFinished:
 				left.add(step, host)
 			case step.Status == engine.StatusChanged:
 				done.add(step, host)
@@ -65,7 +65,7 @@ func hasFinishedPlay(rep *engine.Report, host, play string) bool {
 func mayHaveLeftChanges(outcome engine.Outcome, steps []*engine.StepReport) bool {
 	hasCleanup := func(status engine.Status) bool {
 		return slices.ContainsFunc(steps, func(step *engine.StepReport) bool {
-			return step.FromOverlay && step.Finally && step.Status == status
+			return step.FromOverlay && step.Finally && step.Status == status && !step.Tolerated && !step.Gate
 		})
 	}
 	switch {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -64,7 +65,7 @@ func planStep(w io.Writer, step *engine.StepReport, s Style) {
 	case engine.StatusFailed:
 		fmt.Fprintf(w, "  %-22s %s\n", step.ID, s.reason("would fail:", step))
 	default:
-		fmt.Fprintf(w, "  %-22s nothing to change\n", step.ID)
+		fmt.Fprintf(w, "  %-22s %s\n", step.ID, display.Wrap(display.Line(cmp.Or(step.Reason, "nothing to change")), s.Width, reasonColumn))
 	}
 	for _, dir := range step.Removed {
 		fmt.Fprintf(w, "      %s %s: removed\n", s.paint(yellow, "-"), display.Line(dir))

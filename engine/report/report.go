@@ -131,6 +131,10 @@ func (p *Progress) Emit(e engine.Event) {
 			p.step(e, yellow, "failed", strings.TrimPrefix(e.Error+"; the run continues", "; "))
 			break
 		}
+		if e.Waits {
+			p.step(e, yellow, notNow, e.Error)
+			break
+		}
 		p.step(e, red, "failed", e.Error)
 	case engine.StepReverted:
 		p.step(e, yellow, "reverted", took(e))

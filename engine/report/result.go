@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"certbook/engine"
-	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -29,17 +28,17 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 		}
 		if failed := tolerated(rep); len(failed) > 0 {
 			text = s.Say("%s; failed: %s", text, s.Names(failed, mostNames))
-		} else if later := postponedHosts(rep); len(later) > 0 {
+		} else if later := rep.Postponed(); len(later) > 0 {
 			text = s.paint(yellow, s.Say("postponed on %s", s.Names(later, mostNames)))
 		} else if !slices.ContainsFunc(list, func(t *tally) bool { return t.changed }) {
 			text, list = s.Say("%s, nothing to change on %s", s.outcome(rep.Outcome), s.Count(len(rep.Order), "host")), nil
 		}
 	}
-	onlyWaits := rep.AttentionOnly && rep.Outcome == engine.OutcomeUnchanged
-	if onlyWaits {
-		text = s.paint(yellow, s.Text(Waiting()))
+	if rep.IsWaiting() {
+		text = s.paint(yellow, s.Text(Ending(rep)))
 	}
 	fmt.Fprintln(w, s.Say("run %s: %s", display.Line(rep.Run.ID), text))
+	onlyWaits := rep.IsWaiting() && rep.Outcome == engine.OutcomeUnchanged
 	if rep.Outcome != engine.OutcomeOK && !onlyWaits {
 		writeHostStates(w, rep, s)
 		list = slices.DeleteFunc(list, func(t *tally) bool { return t.label == s.Say("verified") && !s.Verbose })
@@ -47,21 +46,6 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 	s.table(w, lines(rep, list, mostLines, s))
 	writeWarnings(w, Warnings(rep), s)
 	Findings(w, rep, s)
-}
-
-// postponedHosts returns the hosts on which work was left to a later run. If a place has found changes ahead,
-// that includes hosts on which no certificate is due, as in a rotation or a forced renewal.
-func postponedHosts(rep *engine.Report) []string {
-	foundChanges := func(step *engine.StepReport) bool {
-		opened := schema.Place{Name: step.Action} // The step that opens a place has its name as the action.
-		return opened.Precedes() && step.PublicOutputs()["changing"] == true
-	}
-	hasChangesAhead := func(host string) bool { return slices.ContainsFunc(rep.Steps[host], foundChanges) }
-	if !slices.ContainsFunc(rep.Order, hasChangesAhead) {
-		return rep.Postponed()
-	}
-	postpones := func(step *engine.StepReport) bool { return step.Postponed != "" }
-	return slices.DeleteFunc(slices.Clone(rep.Order), func(host string) bool { return !slices.ContainsFunc(rep.Steps[host], postpones) })
 }
 
 // Deeds returns all that a run has changed and verified, where the backups are, and when the next
@@ -337,6 +321,22 @@ func Outcome(o engine.Outcome) string {
 
 // Waiting takes the place of [Outcome] for a run that has stopped only because somebody has to act first.
 func Waiting() string { return display.Message("waiting for you, nothing was changed") }
+
+// Ending says in a few words how a run ended. Unlike [Outcome], it does not call a wait or a user's answer a failure.
+func Ending(rep *engine.Report) string {
+	isUnchanged := rep.Outcome == engine.OutcomeUnchanged
+	switch {
+	case rep.IsDeclined() && isUnchanged:
+		return display.Message("stopped as you answered, nothing was changed")
+	case rep.IsDeclined():
+		return display.Message("stopped as you answered")
+	case rep.IsWaiting() && isUnchanged:
+		return Waiting()
+	case rep.IsWaiting():
+		return display.Message("waiting for you")
+	}
+	return Outcome(rep.Outcome)
+}
 
 func (s Style) outcome(o engine.Outcome) string {
 	text := s.Text(Outcome(o))

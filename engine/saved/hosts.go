@@ -22,7 +22,9 @@ func (p *Plan) byHost() map[string]map[fact]string {
 	for _, h := range p.Hosts {
 		facts := map[fact]string{}
 		for _, f := range h.Findings {
-			facts[fact{subject: f.What}] = ""
+			if !f.Urgent { // Such a finding says that a gate opens too late, so it is gone once the gate is open.
+				facts[fact{subject: f.What}] = ""
+			}
 		}
 		for _, s := range h.Steps {
 			if s.Status == engine.StatusPending {

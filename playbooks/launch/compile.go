@@ -50,6 +50,9 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
 	if !m.unattended { // A timer prints nothing unless something is wrong.
 		warnings = append(warnings, docs.OverriddenVariables()...)
 	}
+	if !m.unattended || !m.dryRun {
+		warnings = append(warnings, plan.GateWarnings()...)
+	}
 	if j.cluster.opt.Lint { // Lint gets these from Unused, and knows whether another playbook applies them.
 		for _, note := range plan.NotApplied {
 			warnings = slices.DeleteFunc(warnings, func(text string) bool { return text == note.Line() })

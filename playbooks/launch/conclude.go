@@ -79,10 +79,14 @@ func hostsWhere(rep *engine.Report, holds func(*engine.HostReport) bool) []strin
 // isUnattended reports whether a timer or a rollout has started the job, so that it must tell what is urgent.
 func (j *Job) isUnattended(m mode) bool { return m.unattended || j.cluster.opt.Fleet != "" }
 
-// findOverdue reports the renewals that a timer has postponed for too long.
+// findOverdue reports the renewals that have been held back for too long.
 func (j *Job) findOverdue(rep *engine.Report, m mode) {
+	read := rep
+	if m.precheck != nil && rep.Outcome == engine.OutcomeUnchanged { // A gate may have ended the run before it read anything.
+		read = m.precheck
+	}
 	if j.isUnattended(m) {
-		monitoring.FindOverdue(rep)
+		monitoring.FindOverdue(rep, read)
 	}
 }
 

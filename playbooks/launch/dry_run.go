@@ -12,9 +12,9 @@ import (
 )
 
 // Plan finds out what a run would change, and writes a log. If the log cannot be written, as on a
-// full disk, it goes on, unless it runs queries.
+// full disk, it goes on, unless it runs queries. If a gate is closed, the log has [Result.WhenOpen].
 func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
-	m := mode{dryRun: true}
+	m := mode{dryRun: true, passesGates: true}
 	plan, err := j.compile(ctl.ID, m)
 	if err != nil {
 		return nil, err
@@ -45,7 +45,15 @@ func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
 	if log != nil {
 		r.LogErr = cmp.Or(logErr, log.Close())
 	}
-	return r, nil
+	if !r.hasClosedGate() || r.Outcome == Interrupted {
+		return r, nil
+	}
+	now, err := j.checkAgain(ctx, r, mode{dryRun: true}, ctl)
+	if err != nil {
+		return nil, err
+	}
+	now.WhenOpen, now.LogErr = r, r.LogErr
+	return now, nil
 }
 
 // Check is a plan without a log. Unless warn is empty, certificates that expire within this time,
@@ -56,6 +64,9 @@ func (j *Job) Check(ctx context.Context, warn string, ctl Control) (*Result, err
 		m.set = map[string]schema.Value{"renew_before": schema.Literal(warn, "--warn")}
 	}
 	r, err := j.check(ctx, m, ctl)
+	if err == nil {
+		r, err = j.lookBehindGates(ctx, r, m, ctl)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -104,6 +115,7 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 		j.addAdvice(r, m)
 	}
 	if j.isUnattended(m) {
+		r.Outcome = r.outcome(isWork)
 		r.setUrgency(monitoring.Sent{})
 	}
 	return r

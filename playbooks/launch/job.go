@@ -37,9 +37,10 @@ type Job struct {
 // mode is what differs between the runs, plans and checks of one job. It is passed as an argument, so that the job can
 // stay as it is. The zero value is a run that a person has started.
 type mode struct {
-	dryRun     bool // No step is applied.
-	unattended bool // A timer or a rollout has started it, so there is nobody to ask.
-	addsHosts  bool // It checks some hosts for the report of another run, which speaks of the rest.
+	dryRun      bool // No step is applied.
+	unattended  bool // A timer or a rollout has started it, so there is nobody to ask.
+	passesGates bool // It is a dry run that goes on behind closed gates.
+	addsHosts   bool // It checks some hosts for the report of another run, which speaks of the rest.
 
 	set       map[string]schema.Value // variables that override those of the documents
 	onlyHost  string                  // takes the place of --limit, unless it is ""
@@ -47,7 +48,8 @@ type mode struct {
 
 	warnings *[]string // collects the warnings about the documents, for the end of a run; may be nil
 
-	follows *engine.Report // It is the run after which this check is made, or nil.
+	precheck *engine.Report // It is the dry run that has found this unattended run due, or nil.
+	follows  *engine.Report // It is the run after which this check is made, or nil.
 
 	beyondLimit func() *engine.Report // waits for the check of the masters that --limit leaves out; may be nil
 	mayBeOff    []string              // hosts that are not worth a long wait, besides those that --limit excludes by name

@@ -178,7 +178,7 @@ func (r *repair) hasNextStep() bool {
 	switch {
 	case i < 0:
 		return true
-	case wasPostponed(r.Steps[i].Result.Report):
+	case r.Steps[i].Result.hasClosedGate():
 		r.Outcome, r.Reason = Postponed, display.Message("the repair was postponed")
 	default:
 		r.Outcome, r.Reason = Waiting, display.Message("step 1 has been taken, and has not helped; 'certbook audit show' says what it has done")
@@ -197,12 +197,6 @@ func (r *repair) outcomeOfCheck() Outcome {
 		return Changed
 	}
 	return NotDue
-}
-
-func wasPostponed(rep *engine.Report) bool {
-	return slices.ContainsFunc(rep.Order, func(host string) bool {
-		return slices.ContainsFunc(rep.Steps[host], func(s *engine.StepReport) bool { return s.Postponed != "" })
-	})
 }
 
 // take starts a step. If that does not succeed, the repair has its outcome.

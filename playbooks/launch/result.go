@@ -17,7 +17,7 @@ const (
 	Due         Outcome = "due"         // of a plan: a run would, or might, change something
 	Changed     Outcome = "changed"     // the changes were made and verified
 	Postponed   Outcome = "postponed"   // a step has left work to a later run
-	Waiting     Outcome = "waiting"     // somebody has to act first, such as the owner of an external CA
+	Waiting     Outcome = "waiting"     // somebody has to act first, such as an approver or the owner of an external CA
 	Busy        Outcome = "busy"        // another run is working on the hosts; nothing was changed
 	Offline     Outcome = "offline"     // hosts could not be reached; nothing was changed
 	Failed      Outcome = "failed"      // the hosts are unchanged, or were restored
@@ -42,6 +42,9 @@ type Result struct {
 	Log    string // path of the log of a run
 	LogErr error  // why the log is incomplete
 
+	// WhenOpen is set for a plan in which a gate is closed. It is what a run will do once all gates are open.
+	WhenOpen *Result
+
 	News string // of an unattended check: its message, unless that was sent recently
 
 	Unfinished []string // lines about other runs that have left changes halfway, and what to do
@@ -55,7 +58,9 @@ type Result struct {
 
 func newResult(rep *engine.Report, origin engine.Origin) *Result {
 	r := &Result{Report: rep, Origin: origin, Err: rep.Err}
-	r.Outcome = r.outcome()
+	r.Outcome = r.outcome(func(step *engine.StepReport) bool {
+		return step.Status == engine.StatusPlanned || step.Status == engine.StatusPending
+	})
 	if rep.Run.Plan && rep.Err != nil {
 		r.Err = planError{rep}
 	}
@@ -67,24 +72,24 @@ func newResult(rep *engine.Report, origin engine.Origin) *Result {
 	return r
 }
 
-// outcome returns the outcome that follows from the report.
-func (r *Result) outcome() Outcome {
+// outcome returns the outcome that follows from the report. A dry run is due if one of its steps isDue.
+func (r *Result) outcome(isDue func(*engine.StepReport) bool) Outcome {
 	rep := r.Report
 	failedWithoutChange := rep.Outcome == engine.OutcomeUnchanged
 	switch {
 	case rep.Outcome == engine.OutcomeInterrupted, rep.Outcome == "":
 		return Interrupted
+	case rep.IsWaiting():
+		return Waiting
 	case rep.Outcome == engine.OutcomePartial:
 		return Manual
-	case failedWithoutChange && rep.AttentionOnly:
-		return Waiting
 	case failedWithoutChange && engine.IsLocked(rep.Err):
 		return Busy
 	case failedWithoutChange && onlyConnectionsFailed(rep):
 		return Offline
 	case rep.Outcome != engine.OutcomeOK:
 		return Failed
-	case rep.Run.Plan && r.HasStep(engine.StatusPlanned, engine.StatusPending):
+	case rep.Run.Plan && r.anyStep(isDue):
 		return Due
 	case len(rep.Postponed()) > 0:
 		return Postponed
@@ -125,11 +130,13 @@ func (e planError) Unwrap() error { return e.rep.Err }
 
 // HasStep reports whether a step ended with one of these statuses.
 func (r *Result) HasStep(statuses ...engine.Status) bool {
+	return r.anyStep(func(step *engine.StepReport) bool { return slices.Contains(statuses, step.Status) })
+}
+
+func (r *Result) anyStep(matches func(*engine.StepReport) bool) bool {
 	for _, steps := range r.Report.Steps {
-		for _, s := range steps {
-			if slices.Contains(statuses, s.Status) {
-				return true
-			}
+		if slices.ContainsFunc(steps, matches) {
+			return true
 		}
 	}
 	return false

@@ -118,6 +118,7 @@ func (j *Job) runner(plan *engine.Plan, m mode, ctl Control, log func(engine.Eve
 		Rand:        rand.Float64,
 		Forks:       o.Forks,
 		Queries:     o.Queries,
+		PassGates:   m.passesGates,
 		Lock:        j.locking(),
 		Stop:        ctl.Stop,
 		FromOverlay: j.docs.OverlaySteps(),

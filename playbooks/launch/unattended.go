@@ -66,6 +66,9 @@ func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job,
 	if recovery := j.recovery(ctx, plan, r); recovery != nil {
 		return recovery.runIfDue(ctx, ctl)
 	}
+	if r, err = j.lookBehindGates(ctx, r, m, ctl); err != nil {
+		return nil, j, err
+	}
 
 	hasWork := r.Outcome == Due || j.onlyWorkersFail(r)
 	refusal := j.cleanupRefusal(j.missedCleanups())
@@ -89,7 +92,7 @@ func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job,
 		j.concludeCheck(ctx, r) // It may still find a reason for a run.
 	}
 	if r.Outcome == Due {
-		r, err = j.run(ctx, mode{unattended: true}, ctl)
+		r, err = j.run(ctx, mode{unattended: true, precheck: r.Report}, ctl)
 	}
 	return r, j, err
 }
@@ -176,6 +179,7 @@ func (j *Job) endsRollout(r *Result) bool {
 func (j *Job) concludeLook(ctx context.Context, dryRun *Result, ctl Control) *Result {
 	j.addWorkers(ctx, dryRun.Report, mode{unattended: true}, ctl.Stop)
 	r := newResult(dryRun.Report, dryRun.Origin)
+	r.Outcome = r.outcome(isWork)
 	j.addAdvice(r, mode{unattended: true})
 	j.concludeCheck(ctx, r)
 	return r

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/playbooks/launch"
@@ -31,13 +32,14 @@ Exit codes:
        run                       succeeded, but found another problem on a host;
                                  the report says how to fix it
        run                       an external CA has to sign certificates first
+       run                       a gate waits for a person, such as an approver
        run                       succeeded, but the report could not be printed
        run --copy-checkpoint     succeeded, but a host has no copy of the
                                  checkpoint
        fmt --check               a file is not formatted
   4  urgent: a certificate has expired, is not valid yet, or is refused
-       run --unattended          a postponed renewal is about to come too late,
-                                 or the result could not be reported
+       run --unattended          a renewal is held back and will soon be too
+                                 late, or the result could not be reported
   5  failed, needs manual attention: the report says what was left on which host
   129, 130, 131, 143  interrupted by SIGHUP, SIGINT, SIGQUIT, SIGTERM
 `
@@ -178,6 +180,9 @@ func (l job) outcome(r result) error {
 		return nil
 	}
 	exit := &exitError{code: cmp.Or(map[launch.Outcome]int{launch.Waiting: r.attentionCode(), launch.Manual: 5}[r.Outcome], 1)}
+	if r.Report.IsDeclined() && r.Report.Outcome != engine.OutcomePartial { // This is like a no to the plan.
+		exit.code = 1
+	}
 	if r.Report.Err != nil && errors.Is(r.Err, r.Report.Err) { // Hosts often fail, or wait, for the same reason.
 		exit.text = r.withNext(report.Failures(r.Report))
 	} else if r.Err != nil {

@@ -161,6 +161,8 @@ func summarizeOperation(op history.Operation) (summary fleetview.Operation, prob
 	case last.Finished.IsZero():
 	case last.Postponed:
 		summary.Result = "postponed"
+	case last.Waits:
+		summary.Result = string(launch.Waiting)
 	case last.Outcome == engine.OutcomeOK:
 		summary.Result = fleetview.Succeeded
 	default:

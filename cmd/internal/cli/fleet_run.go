@@ -32,7 +32,7 @@ func fleetRunCommand(std streams) *cobra.Command {
 wave, the earliest expiry first. Each cluster gets a health check after its run,
 and a wave only opens while the clusters before it are healthy. If more clusters
 fail than a wave allows, the rollout halts. Clusters that are offline, busy or
-postponed are retried. Without a terminal it needs --yes.
+held back are retried. Without a terminal it needs --yes.
 
 Ctrl-C starts nothing new, and lets the running clusters finish. A second Ctrl-C
 stops them after their current steps. The same command continues a rollout that
@@ -62,7 +62,7 @@ is left or needs attention.`,
 	f.BoolVarP(&j.yes, "yes", "y", false, "do not ask for confirmation; this approves no wave")
 	f.StringSliceVar(&order.Approve, "approve", nil, "approve these `waves`, as last shown by 'fleet plan' or 'fleet run'")
 	f.BoolVar(&order.Restart, "restart", false, "begin a new rollout, without the approvals and failed runs of the last one; unhealthy clusters still stop it")
-	f.StringSliceVar(&order.Dismiss, "dismiss", nil, "continue even if these `clusters` are unhealthy, offline or postponed")
+	f.StringSliceVar(&order.Dismiss, "dismiss", nil, "continue even if these `clusters` are unhealthy, offline or held back")
 	f.StringVar(&j.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty, plain, json, or auto")
 	setChoices(f, "progress", progressModes)
 	f.BoolVar(&j.forTimer, "unattended", false, "for timers: never prompt, and print nothing if nothing is due")

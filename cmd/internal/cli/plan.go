@@ -29,6 +29,9 @@ change is listed as such. --verbose lists all steps by host, including those
 that have nothing to change, and --diff shows the content of kubeconfigs, and of
 other world-readable files. Secrets are never shown.
 
+If a gate such as a maintenance window is closed, the plan says so, and shows
+what a run will do once it opens.
+
 Programs that a playbook or overlay runs to read something (run-command with
 read_only: true) are shown but not run, so that it is safe to plan a playbook
 that someone else wrote. --run-queries runs them.
@@ -68,14 +71,19 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 	if err != nil {
 		return err
 	}
-	rep, err := l.dryRun(ctx)
+	now, err := l.dryRun(ctx)
 	if err != nil {
 		return err
 	}
+	rep := now.toApprove()
 	var text bytes.Buffer
 	switch opt.output {
 	case "json":
-		err = report.JSON(&text, rep.Report)
+		document := *rep.Report
+		if now.Outcome == launch.Waiting { // A script learns from these fields that the run cannot begin yet.
+			document.Outcome, document.Err = now.Report.Outcome, now.Report.Err
+		}
+		err = report.JSON(&text, &document)
 	case "text":
 		report.Plan(&text, rep.shownOn(std.style(std.out, false)), std.style(std.out, opt.verbose))
 		if opt.diff {
@@ -100,6 +108,9 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 		return err
 	}
 	heading := std.style(std.out, false).Say("To do this:")
+	if now.WhenOpen != nil {
+		heading = std.style(std.out, false).Say("To do this once the gates are open:")
+	}
 	if at := previewedTime(rep.Report); at != "" {
 		if opt.out != "" {
 			return usageError{display.Errorf("--out: this plan is a preview of %s, so it cannot be run and was not saved; leave out that time", at)}
@@ -117,9 +128,18 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, commandLine(next[1:]...))
 	}
 	if detailed && (rep.HasStep(engine.StatusPlanned) || rep.Attention) {
-		return &exitError{code: 3}
+		return cmp.Or(l.outcome(now), error(&exitError{code: 3}))
 	}
-	return nil
+	return l.outcome(now)
+}
+
+// toApprove returns the plan that is shown, saved and compared with a saved one: what a run does once its gates are
+// open. Behind a gate that waits for a person, steps may fail only because that person has not acted yet.
+func (r result) toApprove() result {
+	if r.WhenOpen == nil || r.WhenOpen.Err != nil && r.Outcome == launch.Waiting || r.Outcome == launch.Interrupted {
+		return r
+	}
+	return result{r.WhenOpen, r.signal}
 }
 
 // planCommand returns the command that plans what the job is to run.

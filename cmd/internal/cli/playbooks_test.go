@@ -33,7 +33,7 @@ const variablesIntroduction = `# Variables of the built-in playbooks
 
 Set a variable for one command with ` + "`--set NAME=VALUE`" + `, or [keep it](../customizing.md#set-a-variable) in the inventory or an overlay.
 ` + "`certbook playbooks NAME --vars`" + ` prints the variables of one playbook. Every playbook also takes
-[` + "`ignore_window`" + `](../unattended.md#if-a-change-cannot-wait) and [` + "`change_issuer`" + `](renewals.md#certificates-of-another-issuer).
+[` + "`ignore_window`" + `](../gates.md#if-a-change-cannot-wait) and [` + "`change_issuer`" + `](renewals.md#certificates-of-another-issuer).
 `
 
 // variablesPage describes renew first. For the other playbooks, it only names the variables that are the same there.

@@ -16,8 +16,9 @@ import (
 // prompter asks questions on the terminal.
 type prompter struct {
 	std     streams
-	out     *live.Output // std.err, also during a run
-	asking  sync.Mutex   // one question at a time
+	out     *live.Output    // std.err, also during a run
+	stop    <-chan struct{} // is closed when the user stops the present run; nil outside of one
+	asking  sync.Mutex      // one question at a time
 	mu      sync.Mutex
 	answers map[string]string
 }
@@ -26,13 +27,17 @@ func newPrompter(std streams) *prompter {
 	return &prompter{std: std, out: live.New(std.err), answers: map[string]string{}}
 }
 
-// Confirm asks a yes/no question.
+// Confirm asks a yes/no question. During a run, what was typed before it does not count. If the user stops the run
+// instead of answering, the error is context.Canceled.
 func (p *prompter) Confirm(ctx context.Context, question string) (bool, error) {
 	if !p.std.terminal() {
 		return false, display.Errorf("no terminal to ask %q; use --yes", question)
 	}
 	p.asking.Lock()
 	defer p.asking.Unlock()
+	if isDuringRun := p.stop != nil; isDuringRun {
+		discardInput(p.std.in)
+	}
 	answered := p.out.Ask(display.Text(p.std.style(p.std.err, false).Text(question)) + " [yes/no] ")
 	answer := make(chan string, 1)
 	go func() { // ends with the line, or with the process
@@ -44,6 +49,9 @@ func (p *prompter) Confirm(ctx context.Context, question string) (bool, error) {
 		answered(!strings.HasSuffix(line, "\n"))
 		a := strings.ToLower(strings.TrimSpace(line))
 		return a == "yes" || a == "y", nil
+	case <-p.stop:
+		answered(true)
+		return false, context.Canceled
 	case <-ctx.Done():
 		answered(true)
 		return false, ctx.Err()

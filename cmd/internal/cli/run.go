@@ -133,12 +133,13 @@ func (l job) confirmPlan(ctx context.Context) error {
 		return l.outcome(rep)
 	}
 	if rep.Err == nil {
-		if err := l.checkExpected(rep); err != nil || l.yes {
+		if err := l.checkExpected(rep.toApprove()); err != nil || l.yes {
 			return err
 		}
 		if rep.Outcome != launch.Due {
 			return nil // the run verifies that, and reports what needs attention
 		}
+		rep = rep.toApprove() // A gate may open while the user reads the plan.
 	}
 	style := std.style(std.err, l.verbose)
 	if rep.Origin.Resumes != "" {

@@ -41,7 +41,7 @@ func (m Member) wasNeverChecked() bool {
 }
 
 // isPutOff reports whether a cluster could not take its turn, and nobody has decided to go on without it.
-func (m Member) isPutOff() bool { return m.Outcome.isTemporary() && !m.Failed && !m.Dismissed }
+func (m Member) isPutOff() bool { return m.isTemporary() && !m.Failed && !m.Dismissed }
 
 // healthIsUnknown reports whether the rollout could not find out how a cluster is.
 func (m Member) healthIsUnknown() bool {

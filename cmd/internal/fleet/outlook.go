@@ -9,7 +9,7 @@ import (
 type Outlook struct {
 	StandIn  string   // of a forecast: the cluster of a later wave that would be the canary, or ""
 	HaltsAt  []string // of a forecast: the clusters that would halt the rollout, because they are not healthy
-	WaitsFor []string // the clusters that hold a later wave up, because they are offline, busy or postponed
+	WaitsFor []string // the clusters that hold a later wave up, because they are offline, busy or held back
 	Starving []string // the clusters that are due, and may expire before the rollout gets to them
 }
 

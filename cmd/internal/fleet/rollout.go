@@ -368,7 +368,7 @@ func (r *Rollout) record(m *Member, result Result, now time.Time) {
 	}
 	m.takeResult(result)
 	switch {
-	case outcome.isTemporary() && m.Tries < r.Retries && !m.Failed:
+	case result.isTemporary() && m.Tries < r.Retries && !m.Failed:
 		m.Step, m.After, m.Tries = Look, now.Add(r.RetryAfter), m.Tries+1
 		if step == Verify {
 			m.Step = Verify
@@ -380,7 +380,7 @@ func (r *Rollout) record(m *Member, result Result, now time.Time) {
 		m.Changed, m.Failed, m.RolledBack = false, true, true
 	case step == Verify:
 		r.recordVerification(m, now)
-	case outcome.isTemporary():
+	case result.isTemporary():
 	case outcome == NotDue, outcome == Waiting:
 		m.Failed = false
 	case step == Look, outcome == Due: // if the look has failed, the run will say so when it is its turn
@@ -414,7 +414,7 @@ func (m *Member) takeResult(result Result) {
 		result.Attention = result.Attention || m.Attention
 		result.NextStage = m.NextStage
 	}
-	if !result.Outcome.isTemporary() {
+	if !result.isTemporary() {
 		m.Health = ""
 	}
 	planHasChanged := result.Plan != m.Plan || m.Step == Run && result.Outcome == Due
@@ -479,7 +479,7 @@ func (r *Rollout) Cancel() { r.Cancelled = true }
 
 // Settled reports whether the rollout has nothing left to do for the cluster, and has not given up on it.
 func (m Member) Settled() bool {
-	return m.Step == Done && !m.Failed && !m.Outcome.isTemporary() && !m.healthIsUnknown()
+	return m.Step == Done && !m.Failed && !m.isTemporary() && !m.healthIsUnknown()
 }
 
 // FirstLeft returns the cluster that expires first among those that are not settled. It is nil if no

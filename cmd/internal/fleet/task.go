@@ -1,6 +1,9 @@
 package fleet
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Step is what is to be done with a cluster next.
 type Step string
@@ -53,7 +56,7 @@ const (
 	Due     Outcome = "due" // of a run: its plan is not the one that was approved, and nothing was changed
 	Changed Outcome = "changed"
 	Healthy Outcome = "healthy"
-	Waiting Outcome = "waiting" // for somebody, such as the owner of an external CA
+	Waiting Outcome = "waiting" // for somebody, such as an approver or the owner of an external CA; see [Result.Held]
 
 	// NoKubernetes is the outcome of a health check in the last wave if no host has a control plane, or had one
 	// before. There is nothing to check then. In any other wave, such a cluster is unhealthy.
@@ -81,11 +84,6 @@ const (
 	Urgent    Outcome = "urgent" // a certificate has expired, or is refused
 )
 
-// isTemporary reports whether another try may have another outcome without anybody's help.
-func (o Outcome) isTemporary() bool {
-	return o == Offline || o == Busy || o == Postponed || o == Absent
-}
-
 // FailsHealthCheck reports whether a health check with this outcome has found the cluster damaged or out of order.
 func (o Outcome) FailsHealthCheck() bool { return o == Unhealthy || o == Attention || o == Manual }
 
@@ -100,12 +98,21 @@ type Result struct {
 
 	UnhealthyBefore bool `json:"unhealthy_before,omitempty"` // of a look: the cluster fails the health check as it is
 
-	Opens time.Time `json:"opens,omitzero"` // if it is postponed: when its maintenance window opens; zero if unknown
+	Opens time.Time `json:"opens,omitzero"` // if it is held back: when its gates open; zero if unknown
 
 	NextStage string `json:"next_stage,omitempty"` // the playbook rotates keys, and has stopped before this stage
 
+	// Held says that a cluster that is Waiting is tried again, and that others wait for it as for a postponed one.
+	// The results of releases up to 0.10.0 lack it, so that Temporal replays their rollouts as they have happened.
+	Held bool `json:"held,omitempty"`
+
 	// NeedsProof says that a run was begun as one that needs it, whatever its wave says by now.
 	NeedsProof bool `json:"needs_proof,omitempty"`
+}
+
+// isTemporary reports whether the task could not do its work now, and another try may.
+func (r Result) isTemporary() bool {
+	return r.Held || slices.Contains([]Outcome{Offline, Busy, Postponed, Absent}, r.Outcome)
 }
 
 // HasExpired reports whether a certificate of the cluster is known to have expired.

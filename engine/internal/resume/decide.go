@@ -21,7 +21,7 @@ type Play struct {
 	// RollsBackBatch is set if the failure of one host rolls back all hosts of its batch.
 	RollsBackBatch bool
 
-	// NeverEnds is set if each attempt goes through the play again, so that it asks a maintenance window again.
+	// NeverEnds is set if each attempt goes through the play again, so that it asks its gates again.
 	NeverEnds bool
 }
 

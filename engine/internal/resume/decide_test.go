@@ -175,9 +175,8 @@ func table() []row {
 			{"something else", halfway(step("it", change, changed(10, file))), cleanUp(node), resume.Skip},
 		}},
 		{
-			"A maintenance window was open, so the run went on to change the host.",
-			"The run completes its work on that host, even if the window has closed since. " +
-				"The same holds for the action [`postpone`](actions.md#postpone), which leaves a host to a later run.",
+			"A [gate](../gates.md), such as a maintenance window, was open, so the run went on to change the host.",
+			"The run completes its work on that host, even if the gate has closed since.",
 			// The step runs only to warn. The engine ignores its postponement because of PlayDecision.HasChanges.
 			[]example{{"a window", halfway(step("it", window, ended(resume.OK, 10))), nil, resume.Run}},
 		},

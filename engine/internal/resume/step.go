@@ -34,7 +34,8 @@ type Definition struct {
 	Prepares bool
 	// TakesLock is set if the step takes a lock, which is released when the run ends.
 	TakesLock bool
-	// MayPostpone is set if the step may leave the play to a later run, as a maintenance window does.
+	// MayPostpone is set if the step may leave the play to a later run, as a maintenance window does, or if it
+	// only looks something up for such a gate.
 	MayPostpone bool
 
 	// Idempotent is set if the step looks at the host first, and does only what is left.

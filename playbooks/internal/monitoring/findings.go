@@ -12,19 +12,29 @@ import (
 	"certbook/schema/display"
 )
 
-// A postponed run counts as a success, because a later one will do its work. But if the scheduler never starts inside
-// the window, or nobody ever gives the approval, every later run is postponed too.
+// A run that is held back is no failure, because a later one will do its work. But if the scheduler never starts inside
+// the window, or nobody ever gives the approval, every later run is held back too.
 
-// lastDays is how long before an expiry a postponed run stops counting as a success.
+// lastDays is how long before an expiry that becomes urgent.
 const lastDays = 10 * 24 * time.Hour
 
 const overdueCode = "postponed-too-long"
 
-// FindOverdue adds an urgent finding for each host on which an unattended run has postponed a renewal in the last
-// days of a certificate.
-func FindOverdue(rep *engine.Report) {
-	if len(rep.Postponed()) == 0 {
+// FindOverdue adds an urgent finding for each host whose certificates are in their last days, if an unattended run is
+// held back. read is the report that has the certificates: that of the run, or of a dry run that has passed its gates.
+func FindOverdue(rep, read *engine.Report) {
+	if len(rep.Holds()) == 0 {
 		return
+	}
+	overdue := engine.Finding{
+		Code:   overdueCode,
+		What:   display.Message("the renewal was postponed, although certificates have less than %s left", display.Duration(lastDays)),
+		Cure:   display.Message("make sure that a run starts in time and is not postponed, or renew by hand"),
+		Urgent: true,
+	}
+	if rep.IsWaiting() {
+		overdue.What = display.Message("the renewal still waits for you, although certificates have less than %s left", display.Duration(lastDays))
+		overdue.Cure = display.Message("do what the run asks for, and start it again")
 	}
 	now := time.Now()
 	isOverdue := func(c certs.Certificate) bool {
@@ -32,17 +42,12 @@ func FindOverdue(rep *engine.Report) {
 		isDue := c.State == string(kube.Due) || c.State == string(kube.Expired)
 		return err == nil && isDue && end.Sub(now) < lastDays
 	}
-	for _, found := range overview.New(rep, now).Hosts {
+	for _, found := range overview.New(read, now).Hosts {
 		host := rep.Hosts[found.Host]
-		if found.Expiry == nil || hasUrgentFinding(host) || !slices.ContainsFunc(found.Expiry.Certificates, isOverdue) {
+		if host == nil || found.Expiry == nil || hasUrgentFinding(host) || !slices.ContainsFunc(found.Expiry.Certificates, isOverdue) {
 			continue
 		}
-		host.Findings = append(slices.Clip(host.Findings), engine.Finding{
-			Code:   overdueCode,
-			What:   display.Message("the renewal was postponed, although certificates have less than %s left", display.Duration(lastDays)),
-			Cure:   display.Message("make sure that a run starts in time and is not postponed, or renew by hand"),
-			Urgent: true,
-		})
+		host.Findings = append(slices.Clip(host.Findings), overdue)
 	}
 }
 

@@ -133,7 +133,7 @@ func (a *maintenanceWindow) Check(ctx context.Context, p engine.Probe) (engine.R
 		res.Outputs = state{Opens: opens.Format(time.RFC3339), Preview: a.At}
 		return res, nil
 	}
-	res.Postponed = whyClosed(c, now, opens.Format(openingLayout))
+	res.Postponed, res.Until = whyClosed(c, now, opens.Format(openingLayout)), opens
 
 	// The step reads the certificates itself, so that it needs no other step of the playbook.
 	read, err := certs.CheckExpirySpec(a.controller.Now).New(engine.Workspace{}).Check(ctx, p)

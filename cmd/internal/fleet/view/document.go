@@ -25,7 +25,7 @@ type FleetDocument struct {
 	Waves      []FleetWave    `json:"waves" doc:"the waves, in their order"`
 	Clusters   []FleetCluster `json:"clusters" doc:"the clusters, in the order of the fleet file"`
 
-	WaitsFor []string `json:"waits_for,omitempty" examples:"[[dev]]" doc:"the clusters that hold later waves up, because they are offline, busy or postponed"`
+	WaitsFor []string `json:"waits_for,omitempty" examples:"[[dev]]" doc:"the clusters that hold later waves up, because they are offline, busy or held back"`
 	StandIn  string   `json:"stand_in,omitempty" doc:"for plan: the cluster of a later wave that would be the canary"`
 	Fault    string   `json:"fault,omitempty" doc:"why the last rollout could not begin, or could not report its result"`
 

@@ -62,7 +62,7 @@ func (p *Progress) waiting(phase fleet.Phase, left time.Duration) string {
 	if phase == fleet.Soaking {
 		return p.Style.Say("soaking: the next check is in %s", p.Style.Duration(left))
 	}
-	return p.Style.Say("offline, busy and postponed clusters are tried again in %s", p.Style.Duration(left))
+	return p.Style.Say("offline, busy, waiting and postponed clusters are tried again in %s", p.Style.Duration(left))
 }
 
 // Looking begins to show how many of all clusters were looked at, and returns the function that counts one more.

@@ -75,7 +75,7 @@ func (c Cluster) changes() ([]*change, error) {
 		return nil, err
 	}
 	all := c.ownRuns()
-	open := all.Open()
+	open := openOperations(all)
 	var list []*change
 	for _, rec := range records {
 		list = append(list, c.changeOf(rec, all, open))

@@ -131,10 +131,16 @@ type leftover struct {
 	open bool // it has left changes halfway; otherwise at most locks
 }
 
+// openOperations returns the operations that have left changes halfway. One that has only stopped at a gate is not
+// among them, because a new run does its rest.
+func openOperations(all history.Runs) []history.Operation {
+	return slices.DeleteFunc(all.Open(), func(op history.Operation) bool { return op.Last().Waits })
+}
+
 // unfinished returns the operation that stands in the way of a new run, or nil.
 func (c Cluster) unfinished() *leftover {
 	all := c.ownRuns()
-	if open := all.Open(); len(open) > 0 {
+	if open := openOperations(all); len(open) > 0 {
 		return &leftover{open[len(open)-1], true}
 	}
 	if len(all) > 0 && all.Operation(all[len(all)-1]).Unfinished() {

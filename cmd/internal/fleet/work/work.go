@@ -4,7 +4,6 @@ package work
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -159,23 +158,20 @@ func reportOf(r *launch.Result) fleet.Report {
 		out.Run = r.Report.Run.ID
 	}
 	out.Urgent = r.Urgent
+	isChangedInPart := r.Outcome == launch.Changed && len(r.Report.Holds()) > 0
+	isHeld := r.Outcome == launch.Postponed || r.Outcome == launch.Waiting || isChangedInPart
 	switch {
 	case r.Err != nil:
 		failed := failure(r.Err)
 		out.Reason, out.Next = failed.Reason, append(failed.Next, r.Next...)
-	case r.Outcome == launch.Postponed:
-		out.Reason = strings.Join(report.NotNow(r.Report, r.Report.Postponed()), "; ")
-		out.Opens = windowOpens(r.Report)
-		for _, problem := range report.Problems(r.Report) {
-			if problem.Urgent {
-				out.Reason += "\n" + problem.What
-				out.Next = []string{problem.Cure}
-				break
-			}
-		}
+	case isHeld:
+		out.Reason = strings.Join(report.NotNow(r.Report, r.Report.Order), "; ")
 	case r.Attention:
 		out.Reason, out.Fix = mainFinding(found)
 		out.Reason = cmp.Or(out.Reason, strings.Join(r.Unfinished, "\n"), found.Sentence())
+	}
+	if isHeld {
+		addHolds(&out, r.Report)
 	}
 	if r.LogErr != nil {
 		out.Attention, out.Reason = true, cmp.Or(out.Reason, r.LogErr.Error())
@@ -183,22 +179,21 @@ func reportOf(r *launch.Result) fleet.Report {
 	return out
 }
 
-// windowOpens returns when the last of the maintenance windows opens that have postponed a run. It is zero if a
-// step of another kind has.
-func windowOpens(rep *engine.Report) (last time.Time) {
-	for _, steps := range rep.Steps {
-		for _, step := range steps {
-			if step.Postponed == "" {
-				continue
-			}
-			var window struct{ Opens time.Time } // This is an output of the action maintenance-window.
-			outputs, _ := json.Marshal(step.Outputs)
-			if json.Unmarshal(outputs, &window) == nil && window.Opens.After(last) {
-				last = window.Opens
-			}
+// addHolds adds to the report of a cluster that it is held back, until when, and whether that is urgent.
+func addHolds(out *fleet.Report, rep *engine.Report) {
+	if out.Outcome != fleet.Postponed {
+		out.Outcome, out.Held = fleet.Waiting, true
+	}
+	for _, hold := range rep.Holds() {
+		if hold.Until.After(out.Opens) {
+			out.Opens = hold.Until
 		}
 	}
-	return last
+	problems := report.Problems(rep)
+	if i := slices.IndexFunc(problems, func(problem report.Note) bool { return problem.Urgent }); i >= 0 {
+		out.Reason += "\n" + problems[i].What
+		out.Next = append(out.Next, problems[i].Cure)
+	}
 }
 
 // nextDue returns when the first certificate is due.

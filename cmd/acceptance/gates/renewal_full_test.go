@@ -1,0 +1,73 @@
+//go:build full
+
+package gates_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"certbook/actions/node/nodetest"
+	"certbook/cmd/internal/clitest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestGateBeforeBuiltInPlay puts each kind of gate into a play of its own, before the survey or after it. No certificate
+// changes, and a timer fails with a critical message, because they have five days left.
+func TestGateBeforeBuiltInPlay(t *testing.T) {
+	t.Parallel()
+	box := clitest.NewSandbox(t, 5*24*time.Hour, func(string) {})
+	before := box.KubernetesFiles()
+	for kind, step := range kinds {
+		for _, play := range []string{"lock", "renew"} {
+			s := newSite(t)
+			s.write("gate.yaml", "{version: 1, insert: [{before: "+play+", plays: [{name: gates, hosts: masters, steps: ["+
+				strings.ReplaceAll(step, "OPEN", "false")+"]}]}]}")
+			flags := " -f gate.yaml -i " + box.Inventory
+			sent, channel := clitest.NotifyChannel(t)
+
+			code, _ := s.run("run --unattended --notify " + channel + flags)
+			require.Equal(t, 4, code, "%s before %s", kind, play)
+			require.Contains(t, nodetest.Text(t, sent), `"critical"`)
+
+			_, said := s.run("plan" + flags)
+			require.Contains(t, said, "renew 33 certificates")
+
+			code, said = s.run("run --unattended --set renew_before=1d --set kubelet_before=1d" + flags)
+			require.Empty(t, said, "nothing is due")
+			require.Zero(t, code)
+			require.Equal(t, before, box.KubernetesFiles())
+		}
+	}
+}
+
+// TestRolloutWaitsAlthoughNothingExpires has a canary on which no certificate is due. Its gate is first closed for all
+// masters, and then for all but m1.
+func TestRolloutWaitsAlthoughNothingExpires(t *testing.T) {
+	for kind, step := range map[string]string{"postpone": kinds["postpone"], "approval": kinds["approval"]} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			r := row{newSite(t), kind, "start_of_play"}
+			r.useSandbox()
+			r.write("note.yaml", strings.Replace(playbook, "{place: before_run}", "{id: expiry, action: check-expiry, with: {before: 1d}}", 1))
+			r.write("fleet.yaml", strings.Replace(fleet, "production.yaml}", "production.yaml, overlays: [no-check.yaml]}", 1))
+			r.write("no-check.yaml", "{version: 1, steps: [{id: expiry, off: it has no certificates}]}")
+			const rollout = "fleet run fleet.yaml ./note.yaml --yes"
+
+			r.insert(strings.ReplaceAll(step, "OPEN", "false"))
+			code, said := r.run(rollout)
+			r.requireHeld(code, said)
+
+			const lookup = `{id: look, action: run-command, with: {argv: [test, '${host.name}', =, m1], harmless: true, failed_when: 'false'}}`
+			r.insert(lookup + ", " + strings.ReplaceAll(step, "OPEN", "steps.look.rc == 0"))
+			code, said = r.run(rollout)
+			r.requireHeld(code, said, "m1")
+
+			r.edit(true)
+			code, _ = r.run(rollout)
+			require.Zero(t, code)
+			require.Equal(t, []string{"m1", "m2", "p1"}, r.changed("note"))
+		})
+	}
+}

@@ -1,0 +1,14 @@
+//go:build unix && !linux
+
+package cli
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// discardInput drops what was typed on a terminal and has not been read.
+func discardInput(terminal *os.File) {
+	_ = unix.IoctlSetPointerInt(int(terminal.Fd()), unix.TIOCFLUSH, unix.TCIFLUSH) // It only fails if the terminal is gone.
+}
