@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -77,6 +78,13 @@ func TestIndexIsOnlyACopy(t *testing.T) {
 	got, errs = d.Runs()
 	require.Empty(t, got)
 	require.Len(t, errs, 1)
+}
+
+// TestIndexKeepsEachField notices a private field of a Run that has no place in the index.
+func TestIndexKeepsEachField(t *testing.T) {
+	private := slices.DeleteFunc(reflect.VisibleFields(reflect.TypeFor[Run]()), reflect.StructField.IsExported)
+	const stampAndRun = 2
+	require.Len(t, private, reflect.TypeFor[indexed]().NumField()-stampAndRun)
 }
 
 func TestOpen(t *testing.T) {

@@ -57,6 +57,9 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 		if !origin.BreakLock && !retries && !repeats {
 			continue
 		}
+		if origin.BreakLock && repeats && op.Last().hasOnlyLeft(by.First()) {
+			return true
+		}
 		left = slices.DeleteFunc(left, func(host string) bool {
 			return slices.Contains(by.First().Hosts, host) && (origin.BreakLock || retries || !op.Last().midway[host] || slices.Contains(by.changedHosts(), host))
 		})
@@ -65,6 +68,13 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 		}
 	}
 	return false
+}
+
+// hasOnlyLeft reports whether a later run of the same playbook has all hosts on which this one has not succeeded.
+func (r *Run) hasOnlyLeft(later *Run) bool {
+	isLeftOut := func(host string) bool { return !slices.Contains(later.Hosts, host) }
+	knowsWhatIsLeft := !r.Finished.IsZero() && len(r.hostsLeft) > 0
+	return knowsWhatIsLeft && r.Origin.Playbook == later.Origin.Playbook && !slices.ContainsFunc(r.hostsLeft, isLeftOut)
 }
 
 // original returns the ID of the run with which a chain of resumes and rollbacks has begun.

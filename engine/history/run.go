@@ -29,6 +29,7 @@ type Run struct {
 
 	changed     map[string]string // by host: the first step that started to change it
 	midway      map[string]bool   // hosts where it has stopped or failed before the end
+	hostsLeft   []string          // those on which it has not succeeded
 	hasReplaced bool
 	isHeldBack  bool // see [engine.Report.Holds]
 }
@@ -91,6 +92,8 @@ func (r *Run) addReport(report *engine.Report) {
 	r.Postponed = len(report.Postponed()) > 0
 	r.Waits, r.isHeldBack = report.IsWaiting(), len(report.Holds()) > 0
 	r.midway = map[string]bool{}
+	hasSucceeded := func(host string) bool { return report.Hosts[host].Outcome == engine.OutcomeOK }
+	r.hostsLeft = slices.DeleteFunc(slices.Clone(report.Order), hasSucceeded)
 	for name, h := range report.Hosts {
 		if h.Outcome != engine.OutcomeOK && h.Outcome != engine.OutcomeReverted {
 			r.midway[name] = true

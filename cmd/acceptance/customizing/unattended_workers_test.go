@@ -42,6 +42,12 @@ groups: {masters: {hosts: [m1]}, workers: {hosts: [down, up]}}
 	require.Contains(t, said, "workers wait for a run that")
 	require.Equal(t, before, files())
 
+	ownPlay := s.Dir + "/own-play.yaml"
+	nodetest.Put(t, ownPlay, `{version: 1, insert: [{before: renew, plays: [
+  {name: gates, hosts: masters, steps: [{id: later, action: postpone, with: {reason: later}}]}]}]}`, 0o600)
+	s.Exits(t, 0, append(run, "--yes", "--limit", "!down", "-f", ownPlay)...)
+	require.Equal(t, before, files(), "a gate for the masters also holds the workers back")
+
 	said = s.Exits(t, 5, append(run, "--unattended")...)
 	require.Contains(t, said, "next: start down, which cannot be reached\nnext: then finish the run: certbook resume")
 	require.NotContains(t, said, "etcd's quorum")

@@ -139,8 +139,9 @@ func TestOverrulingLeavesOutTheHostsThatAreDone(t *testing.T) {
 	advised := regexp.MustCompile(`begins at the first step: certbook (.*)`).FindStringSubmatch(s.Ends(5, "run", own, "--yes"))
 	require.NotNil(t, advised)
 	require.Equal(t, "m1\nm2\n", nodetest.Text(t, s.Dir+"/count"))
-	code, _, _ := clitest.Certbook(t, append(advice.Words(advised[1]).List(), "--yes")...)
+	code, stdout, stderr := clitest.Certbook(t, append(advice.Words(advised[1]).List(), "--yes")...)
 	require.Zero(t, code)
+	require.NotContains(t, stdout+stderr, "is unfinished")
 	require.Equal(t, "m1\nm2\nm3\n", nodetest.Text(t, s.Dir+"/count"))
 }
 
