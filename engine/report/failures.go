@@ -11,18 +11,25 @@ import (
 // Failures returns the text of rep.Err with each error once, after the names of all hosts that
 // failed with it.
 func Failures(rep *engine.Report) string {
-	list, other := failures(rep)
-	return strings.Join(slices.DeleteFunc(append(list, other), func(line string) bool { return line == "" }), "\n")
+	return failuresOf(rep, func(string) bool { return true })
 }
 
 // OtherFailures returns the text of what has failed besides the hosts and steps that [Plan] shows.
 func OtherFailures(rep *engine.Report) string {
-	_, other := failures(rep)
-	return other
+	hasFailed := func(step *engine.StepReport) bool { return step.Status == engine.StatusFailed && !step.Tolerated }
+	wasRefusedAhead := func(host string) bool { // A plan has no row for a step that was refused before it began.
+		return !rep.Hosts[host].Unreachable && !slices.ContainsFunc(rep.Steps[host], hasFailed)
+	}
+	return failuresOf(rep, wasRefusedAhead)
 }
 
-// failures returns the errors of hosts, each once, and what else rep.Err says.
-func failures(rep *engine.Report) (list []string, other string) {
+func failuresOf(rep *engine.Report, isWanted func(host string) bool) string {
+	list, other := failures(rep, isWanted)
+	return strings.Join(slices.DeleteFunc(append(list, other), func(line string) bool { return line == "" }), "\n")
+}
+
+// failures returns the errors of the wanted hosts, each once, and what else rep.Err says.
+func failures(rep *engine.Report, isWanted func(host string) bool) (list []string, other string) {
 	if rep.Err == nil {
 		return nil, ""
 	}
@@ -38,7 +45,9 @@ func failures(rep *engine.Report) (list []string, other string) {
 		if !found { // rep.Err has something else to say about it
 			continue
 		}
-		text = rest
+		if text = rest; !isWanted(name) {
+			continue
+		}
 		if hosts[err.Error()] == nil {
 			order = append(order, err.Error())
 		}

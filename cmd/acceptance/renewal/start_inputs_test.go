@@ -54,7 +54,10 @@ func TestNoHostChangesIfOneWouldNotRestart(t *testing.T) {
 			args)
 		require.Equal(t, before, s.KubernetesFiles(), args)
 	}
+	saved := filepath.Join(t.TempDir(), "plan.json")
+	s.Ends(0, "plan", "--out", saved)
 	require.NoError(t, os.Remove(config))
+	isRefused("run", "--expect", saved, "--yes")
 	for _, playbook := range []string{"renew", "classic", "extend-ca", "rotate-ca", "rotate-sa-key"} {
 		isRefused("plan", playbook)
 		isRefused("run", playbook, "--yes")
