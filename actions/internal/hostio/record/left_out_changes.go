@@ -76,6 +76,7 @@ func Unrestorable(ctx context.Context, p engine.Probe, steps string) (findings [
 			return nil, err
 		}
 		if len(names) > 0 {
+			findings = append(findings, note.savedCopies(ctx, p, steps)...)
 			findings = append(findings, engine.Finding{
 				What: display.Message(
 					"these files have changed since step %s began, and the rollback cannot restore them, "+
@@ -85,6 +86,25 @@ func Unrestorable(ctx context.Context, p engine.Probe, steps string) (findings [
 		}
 	}
 	return findings, nil
+}
+
+// savedCopies returns a finding for each lost file whose old content the record has by chance. That is so if a command
+// has copied the file, and has overwritten that copy when it ran again.
+func (b Backup) savedCopies(ctx context.Context, p engine.Probe, steps string) (findings []engine.Finding) {
+	changes, _ := readLists(ctx, p, engine.ReplacedList, []string{steps + byCommand + "*"}) // This is only a hint.
+	names := slices.Sorted(maps.Keys(b.Unsaved))
+	now, _ := Read(ctx, p, names...)
+	for _, name := range names {
+		old := b.Unsaved[name]
+		i := slices.IndexFunc(changes, func(c Change) bool { return c.Old.Kind == File && c.Old.Content == old.Content })
+		if i >= 0 && now[name].Content != old.Content {
+			findings = append(findings, engine.Finding{
+				What: display.Message("the old content of %s is in %s", name, changes[i].Copy()),
+				Cure: display.Message("put %s back, and repeat the rollback", name),
+			})
+		}
+	}
+	return findings
 }
 
 // changedUnsaved describes the files that differ from Unsaved. It skips logs and files in use, which change anyway.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
@@ -300,6 +301,19 @@ func TestACopyOnlyStaysWhileTheFileThatIsLeftOutIsLost(t *testing.T) {
 		require.NoError(t, backup.Revert(t.Context(), s.host), script)
 		require.NoFileExists(t, s.at("/srv/copy"), script)
 	}
+}
+
+func TestARollbackNamesTheSavedCopyOfAFileThatIsLeftOut(t *testing.T) {
+	s := newSite(t, "/srv/other")
+	s.put("/srv/ca.key", "key")
+	backup, _ := s.backUp("**/ca.key")
+	for range 2 {
+		s.command(func() { s.shell("cp ca.key ca.key.old; echo new >>ca.key") })
+	}
+	err := backup.Revert(t.Context(), s.host)
+	named := regexp.MustCompile(`the old content of /srv/ca.key is in (\S+);`).FindStringSubmatch(err.Error())
+	require.NotNil(t, named, err)
+	s.has(named[1], "key")
 }
 
 func TestTheDirectoriesOfTheControllerMayMove(t *testing.T) {
