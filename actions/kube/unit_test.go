@@ -82,7 +82,7 @@ func TestAUnitIsReadAsSystemdReadsIt(t *testing.T) {
 		"quotes around a value":         {map[string]string{unit: envFile, "/env": "A = 'x'"}, Args{"x"}},
 		"an empty value in quotes":      {map[string]string{unit: envFile, "/env": `A=""`}, Args{""}},
 		"a single quote":                {map[string]string{unit: envFile, "/env": `A="`}, Args{""}},
-		"two different quotes":          {map[string]string{unit: envFile, "/env": `A="x'`}, Args{`"x'`}},
+		"two different quotes":          {map[string]string{unit: envFile, "/env": `A="x'`}, Args{`x'`}},
 		"equal ends are no quotes":      {map[string]string{unit: envFile, "/env": "A=aba"}, Args{"aba"}},
 		"an empty setting resets files": {map[string]string{unit: envFile + "\nEnvironmentFile=", "/env": "A=x"}, Args{""}},
 		"a relative file is ignored":    {map[string]string{unit: envFile + "\nEnvironmentFile=env", "/env": "A=x"}, Args{"x"}},

@@ -18,6 +18,7 @@ var otherVariables = map[string][]string{
 	"it only adds work, and never changes an issuer by itself": {
 		"force", "validity", "add_sans", "remove_sans", "restart_all", "kubeconfig_users", "include_workers", "other_certificates", "auto_recover",
 	},
+	"it only lifts a refusal":                  {"restart_anyway"},
 	"a check advises the run with it":          {"approve_requests", "signer", "cas", "from", "minority", "adopt", "revoked", "copy_keys"},
 	"Restraints.On asks it with restart":       {"verify_served"},
 	"it says how or where a step does it":      {"config", "exchange", "backup_root", "keep_backups", "keep_for", "restart_grace"},
