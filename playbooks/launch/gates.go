@@ -6,6 +6,7 @@ import (
 
 	"certbook/engine"
 	"certbook/playbooks/internal/monitoring"
+	"certbook/schema/display"
 )
 
 // A dry run ends at a closed gate, as the run would. What is behind that gate takes another dry run, which passes it.
@@ -44,6 +45,9 @@ func (j *Job) lookBehindGates(ctx context.Context, now *Result, m mode, ctl Cont
 	}
 	if open.Err == nil && !open.anyStep(isWork) && !slices.ContainsFunc(open.Report.Order, isDue) {
 		return withoutHolds(open), nil
+	}
+	if open.Err != nil && open.Outcome != Waiting { // That dry run may not have come to read all certificates.
+		j.cluster.noticeOnce("warning: " + display.Message("the run would fail even if its gates were open: %v", open.Err))
 	}
 	monitoring.FindOverdue(now.Report, open.Report)
 	now.setUrgency(monitoring.Sent{})

@@ -73,7 +73,7 @@ func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job,
 	hasWork := r.Outcome == Due || j.onlyWorkersFail(r)
 	refusal := j.cleanupRefusal(j.missedCleanups())
 	switch {
-	case refusal != nil && (hasWork || r.Outcome.OK() || r.Outcome == Busy): // No waiting would lift it.
+	case refusal != nil && (hasWork || r.Outcome.OK() || r.Outcome == Busy || r.Outcome == Waiting): // No waiting would lift it.
 		r.Outcome, r.Err, r.Next = Failed, refusal, nil
 		r.check = j.checkAfterRun(ctx, r, m, ctl)
 	case hasWork:

@@ -161,6 +161,21 @@ func TestAssertionThatGuardsNothingIsACheck(t *testing.T) {
 	require.Contains(t, said, "call us")
 }
 
+func TestClosedGateHidesNoFailure(t *testing.T) {
+	s := siteWith(t, "name: a, steps: [{place: before_host}, "+note+"], finally: [{place: always_after_host}]")
+	s.write("gate.yaml", `{version: 1, insert: [{at: before_host, steps: [
+  {id: approved, action: assert, with: {that: false, attention: true, message: it is not approved}}]}]}`)
+	s.write("broken.yaml", `{version: 1, insert: [{before: note, steps: [{id: broken, action: assert, with: {that: false}}]}]}`)
+	_, said := s.run(runMine + " -f gate.yaml -f broken.yaml --unattended")
+	require.Contains(t, said, "the run would fail even if its gates were open")
+
+	s.write("hooks.yaml", `{version: 1, insert: [{at: always_after_host, steps: [
+  {id: uncordon, action: run-command, with: {argv: ['false'], harmless: true}}]}]}`)
+	s.run(runMine + " -f hooks.yaml --yes")
+	_, said = s.run(runMine + " -f gate.yaml -f hooks.yaml --unattended")
+	require.Contains(t, said, "uncordon")
+}
+
 func TestHookSeesFailureOfEarlierHook(t *testing.T) {
 	for onError, want := range map[string]string{"": "true", ", on_error: warn": "false"} {
 		t.Run(want, func(t *testing.T) {

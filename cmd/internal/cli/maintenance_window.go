@@ -48,7 +48,7 @@ func (l job) windowHint(rep result) string {
 		return ""
 	}
 	style := l.prompts.std.style(l.prompts.std.err, false)
-	if rep.Origin.Resumes != "" { // A resume takes no variables, and the run has now ended.
+	if rep.Origin.Resumes != "" || l.expected != nil { // Neither a resume nor a saved plan takes other variables.
 		command := l.commandPastWindow(rep.Origin.Invocation)
 		return display.Labeled(style.Say("if this cannot wait for the window, start the run again:"), style.Text(command), style.Width)
 	}

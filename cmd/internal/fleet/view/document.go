@@ -92,6 +92,8 @@ type FleetCluster struct {
 	RunDir    string            `json:"run_dir" doc:"the --run-dir with which resume, rollback and report find its runs"`
 	Run       string            `json:"run,omitempty" doc:"ID of its last run"`
 
+	Overlays []string `json:"-"` // A run of this cluster alone needs them, because they may have its gates.
+
 	Fix []string `json:"-"` // as in [fleet.Report]; see [FleetDocument.AdviseFixes]
 }
 

@@ -154,12 +154,13 @@ func TestMetricsOfSomeClustersKeepThoseOfTheOthers(t *testing.T) {
 func TestStarvingClusterIsUrgent(t *testing.T) {
 	d := scene(2, "postponed", "due")
 	d.Rollout.Phase = string(fleet.Incomplete)
+	d.Clusters[1].Overlays = []string{"approval.yaml"}
 	d.ShowOutlook(fleet.Outlook{WaitsFor: []string{"store-0"}, Starving: []string{"store-1"}})
 	assert.Equal(t, 4, d.ExitCode())
 	assert.False(t, d.Quiet())
 	m := d.Message("id", 0)
 	assert.Equal(t, "critical", m.Severity)
-	assert.Contains(t, m.Text, "to renew it alone: certbook run -i /etc/certbook/1.yaml\n")
+	assert.Contains(t, m.Text, "to renew it alone: certbook run -i /etc/certbook/1.yaml -f approval.yaml\n")
 	assert.Contains(t, m.Text, "--yes --dismiss store-0")
 }
 

@@ -91,7 +91,11 @@ func (d *FleetDocument) ShowOutlook(o fleet.Outlook) {
 		c.State, c.Reason = string(fleet.Urgent), warning
 		c.Next = []string{display.Message("renew it alone at its site, with 'certbook run'")}
 		if c.Inventory != "" {
-			alone := display.Command(engine.Command{Argv: []string{"certbook", "run", "-i", c.Inventory}}.Line())
+			argv := []string{"certbook", "run", "-i", c.Inventory}
+			for _, overlay := range c.Overlays {
+				argv = append(argv, "-f", overlay)
+			}
+			alone := display.Command(engine.Command{Argv: argv}.Line())
 			c.Next = []string{display.Message("to renew it alone: %s", alone)}
 		}
 	}
