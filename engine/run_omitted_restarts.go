@@ -26,7 +26,7 @@ func (x *execution) checkOmittedRestarts(ctx context.Context, plays []PlannedPla
 			return
 		case firstWriter != nil && s.verifiesUse():
 			mayBeRestarted := s.play != firstWriter.play && x.hasOpaqueSteps(plays)
-			if runs, _ := f.wouldRun(ctx, s); !runs || mayBeRestarted || s.waitsForItsPlay(&plays[0]) {
+			if runs, _ := f.wouldRun(ctx, s); !runs || mayBeRestarted || !s.plan.Run.Plan && s.waitsForItsPlay(&plays[0]) {
 				continue
 			}
 			if err := bound.withoutRestarts(ctx, readOnly{f.probe}); err != nil {

@@ -123,9 +123,10 @@ func (x *execution) refusalsIn(p *PlannedPlay) (hosts int) {
 }
 
 // waitsForItsPlay reports whether the step is not refused yet, while next is the play that begins. A play that goes on
-// after a failure only loses its host when it begins, because the plays before it must not lose that host.
+// after a failure only loses its host when it begins, because the plays before it must not lose that host. A plan only
+// warns of that, because no run would follow a plan that has failed.
 func (s *stepRun) waitsForItsPlay(next *PlannedPlay) bool {
-	return s.play != next && s.play.continues()
+	return s.play.continues() && (s.play != next || s.plan.Run.Plan)
 }
 
 // changesHost reports whether the step has changed its host, or may do so according to a plan.

@@ -84,6 +84,15 @@ func TestOnlyAPlayThatStopsIsRefusedBeforeEarlierPlays(t *testing.T) {
 	}
 }
 
+func TestAPlanOnlyWarnsOfARefusalThatItsPlayTolerates(t *testing.T) {
+	w := newWorld()
+	w.keys["m3/broken"] = "yes"
+	rep := w.plan(t, "plays: [{name: p, hosts: all, on_failure: isolate, steps: [{id: r, action: restart, with: {key: r}}]}]")
+	require.NoError(t, rep.Err)
+	require.Empty(t, rep.Steps["m1"][0].Warnings)
+	require.Contains(t, rep.Steps["m3"][0].Warnings[0], "would not start again")
+}
+
 // hostsWith joins the names of the hosts on which a key is set.
 func (w *world) hostsWith(key string) (names string) {
 	for _, host := range []string{"m1", "m2", "m3"} {

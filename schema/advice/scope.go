@@ -38,7 +38,7 @@ type Settings struct {
 
 // oneOff are the variables that say what one run shall do, and not how the cluster is treated. An advised command
 // never inherits them: it would renew everything again, pass a closed window, or not do what it is advised for.
-var oneOff = []string{"stage", "cas", "force", "names", "from", "minority", "adopt", "revoked", "copy_keys", "ignore_window", "change_issuer", "at"}
+var oneOff = []string{"stage", "cas", "force", "names", "from", "minority", "adopt", "revoked", "copy_keys", "ignore_window", "change_issuer", "at", "restart_anyway"}
 
 // Complete returns the advice with the flags of the scope, in place of those that it had.
 func (s Scope) Complete(a Advice) Advice {

@@ -113,6 +113,8 @@ func TestARefusalIsOverruledWithItsAdvice(t *testing.T) {
 	require.Len(t, ids, 2)
 	run := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(stdout)
 	_, log, _ := clitest.Certbook(t, "audit", "show", run, "--run-dir", s.Runs)
+	_, status, _ := clitest.Certbook(t, "status", "--run-dir", s.Runs)
+	require.NotContains(t, status, "--set restart_anyway", "no timer may inherit what was meant for one run")
 	for _, id := range ids {
 		require.Contains(t, log, id+" in restart_anyway overrules this refusal: the encryption config")
 	}
@@ -139,7 +141,7 @@ func TestOverrulingLeavesOutTheHostsThatAreDone(t *testing.T) {
   {id: restart, action: restart-container, with: {components: [kube-controller-manager], force: true}},
   {id: count, action: run-command, with: {argv: [sh, -c, "echo ${host.name} >>`+s.Dir+`/count"]}}]}]}`, 0o600)
 
-	advised := regexp.MustCompile(`begins at the first step: certbook (.*)`).FindStringSubmatch(s.Ends(5, "run", own, "--yes"))
+	advised := regexp.MustCompile(`begins at the first step: certbook (.*)`).FindStringSubmatch(s.Ends(5, "run", own, "--unattended"))
 	require.NotNil(t, advised)
 	require.Equal(t, "m1\nm2\n", nodetest.Text(t, s.Dir+"/count"))
 	code, stdout, stderr := clitest.Certbook(t, append(advice.Words(advised[1]).List(), "--yes")...)
