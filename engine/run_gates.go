@@ -124,7 +124,13 @@ func (s *stepRun) withDueWork(ctx context.Context, res Result) Result {
 // applyGate decides what a step that ends with Result.Postponed holds back. It returns the result to report, and
 // the reason that later steps find, which is "" if the step holds nothing back.
 func (s *stepRun) applyGate(status Status, res Result) (_ Result, reason string) {
-	if res.Postponed == "" || s.passesGate() {
+	if res.Postponed == "" {
+		return res, ""
+	}
+	if s.passesGate() {
+		if s.hasHalfDoneHost() { // The user must know that before approving the plan.
+			res.Warnings = append(slices.Clone(res.Warnings), finishesHalfDoneHosts(res.Postponed))
+		}
 		return res, ""
 	}
 	res = s.postponeRun(status, res)
@@ -152,9 +158,12 @@ func (s *stepRun) postponeRun(status Status, res Result) Result {
 		return res
 	}
 	s.places.closed = cmp.Or(s.places.closed, res.Postponed)
-	warning := display.Message("this run finishes the hosts that are half done, and begins no other: %s", res.Postponed)
-	res.Postponed, res.Warnings = "", append(slices.Clone(res.Warnings), warning)
+	res.Postponed, res.Warnings = "", append(slices.Clone(res.Warnings), finishesHalfDoneHosts(res.Postponed))
 	return res
+}
+
+func finishesHalfDoneHosts(reason string) string {
+	return display.Message("this run finishes the hosts that are half done, and begins no other: %s", reason)
 }
 
 // hasHalfDoneHost reports whether earlier attempts have left a host half done, in this batch or in a later one.

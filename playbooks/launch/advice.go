@@ -94,7 +94,7 @@ func (j *Job) ending(r *Result) nextstep.Ending {
 	isPlainCheck := j.isCheck() && !j.origin.Repair.HasCommand()
 	onlyLooked := r.Report.Run.Plan && (isPlainCheck || r.Outcome == Interrupted)
 	if r.Report.Outcome != engine.OutcomeOK && !onlyLooked {
-		end.NeedsAdvice, end.Runs = true, j.cluster.runsAfter(r.Report.Run.ID, r.Report.Outcome)
+		end.NeedsAdvice, end.Runs = true, j.cluster.runsAfter(r.Report.Run.ID, r.Report.Outcome, r.Report.IsWaiting())
 	}
 	return end
 }

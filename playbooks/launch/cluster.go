@@ -69,13 +69,13 @@ func (c *Cluster) allRuns() history.Runs {
 }
 
 // runsAfter returns all runs as they will be when the one with an ID has written its last event.
-func (c *Cluster) runsAfter(id string, outcome engine.Outcome) history.Runs {
+func (c *Cluster) runsAfter(id string, outcome engine.Outcome, waits bool) history.Runs {
 	runs := c.allRuns()
 	for _, r := range runs {
 		if r.ID == id {
 			r.Running = false
 			r.Finished = time.Now()
-			r.Outcome = outcome
+			r.Outcome, r.Waits = outcome, waits
 		}
 	}
 	return runs

@@ -92,7 +92,7 @@ func (j *Job) findOverdue(rep *engine.Report, m mode) {
 
 // publish records and sends what the run or check with an ID has found, and which operations are unfinished after it.
 func (c *Cluster) publish(ctx context.Context, found *status.Cluster, id string) monitoring.Sent {
-	found.SetUnfinished(c.runsAfter(id, found.Outcome).Open(), RunDirFlag(c.opt.RunDir))
+	found.SetUnfinished(c.runsAfter(id, found.Outcome, found.Waits).Open(), RunDirFlag(c.opt.RunDir))
 	return c.publisher().Publish(ctx, found, id)
 }
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"certbook/cmd/internal/clitest"
 )
 
 const (
@@ -81,6 +83,19 @@ func TestResumedRunOnlyFinishesTheHalfDoneHost(t *testing.T) {
 	require.Equal(t, []string{"m1"}, s.changed("later"))
 }
 
+func TestPlanOfAResumeSaysThatItPassesAClosedGate(t *testing.T) {
+	const closedInPlans = `{id: gate, action: postpone, when: run.dry, with: {reason: not today}}`
+	s := siteWith(t, "name: a, serial: 1, steps: ["+closedInPlans+", "+note+", "+later+"]")
+	stopped := s.prepare(runMine + " --yes")
+	stopped.Path += "-cut"
+	stopped.Args = append([]string{"certbook-cut", "stop", "step-changed m1/note"}, stopped.Args[1:]...)
+	stopped.Starts(t)
+	stopped.Ends(t)
+
+	_, said := s.answer("resume", "yes")
+	require.Regexp(t, `(?s)finishes the hosts that are half done.*Run this plan`, said)
+}
+
 func TestHostsAreAskedInOrderAndEarlyKeysDoNotCount(t *testing.T) {
 	s := siteWith(t, "name: a, steps: ["+question+", "+note+"]")
 	p, terminal := s.onTerminal(runMine)
@@ -124,7 +139,10 @@ func TestNoIsADecision(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := siteWith(t, "name: a, "+c.play)
-			code, said := s.answer(runMine, "no")
+			sent, channel := clitest.NotifyChannel(t)
+			code, said := s.answer(runMine+" --notify "+channel, "no")
+			notification, _ := os.ReadFile(sent) // A run that has changed nothing may send none.
+			require.NotContains(t, string(notification), "failed on")
 			require.Equal(t, c.code, code)
 			require.Equal(t, c.changed, s.changed("note"))
 			require.Contains(t, said, "stopped as you answered")
