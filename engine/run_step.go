@@ -223,6 +223,9 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 	e.Guards = cmp.Or(e.Guards, string(s.step.guarding))
 	if res.Postponed != "" {
 		e.Message, e.Until = postponedPrefix+res.Postponed, res.Until
+		if s.step.placed.opens() { // A resumed run passes a closed gate on to the next host in this step.
+			e.Guards = string(restOfRun)
+		}
 		s.h.isHeldBack = true
 	}
 	res.Warnings = withNew(nil, slices.Concat(res.Warnings, s.warnings, s.unconfinedWarnings(status)))

@@ -80,7 +80,7 @@ func TestRetiredCluster(t *testing.T) {
 		u.sandbox("--try")
 		u.want(3, u.old, "check"+allMasters)
 		hosts := u.take(inventory)
-		drop := regexp.MustCompile(`if retired +(.*)`).FindStringSubmatch(u.want(3, u.old, "status").stdout)
+		drop := regexp.MustCompile(`if retired .*: (touch .*)`).FindStringSubmatch(u.want(3, u.old, "status").stdout)
 		require.NotNil(u, drop)
 		require.Contains(u, u.run(u.now, "status").stdout, drop[1])
 

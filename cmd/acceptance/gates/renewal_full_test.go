@@ -3,6 +3,7 @@
 package gates_test
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -70,4 +71,32 @@ func TestRolloutWaitsAlthoughNothingExpires(t *testing.T) {
 			require.Equal(t, []string{"m1", "m2", "p1"}, r.changed("note"))
 		})
 	}
+}
+
+// TestResumedForcedRunIsPostponed has hosts on which nothing is due, so only the gate tells that work is left.
+func TestResumedForcedRunIsPostponed(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	box := clitest.NewSandbox(t, 200*24*time.Hour, func(string) {})
+	s.write("gate.yaml", `{version: 1, insert: [{at: before_run, steps: [
+  {id: look, action: run-command, on: controller, with: {argv: [test, -e, closed], read_only: true, failed_when: 'false'}},
+  {id: hold, action: assert, with: {that: '${steps.look.rc != 0}', attention: true, message: it is not approved}}]}]}`)
+	flags := " -f gate.yaml --set force=true -i " + box.Inventory
+
+	s.write("closed", "")
+	s.run("plan --run-queries --out plan.json" + flags)
+	code, said := s.run("run plan.json --yes")
+	require.Equal(t, 3, code)
+	require.Contains(t, said, "it is not approved")
+	require.NotContains(t, said, "would fail")
+
+	require.NoError(t, os.Remove(s.path("closed")))
+	stopped := s.prepare("run --yes" + flags)
+	stopped.Path += "-cut"
+	stopped.Args = append([]string{"certbook-cut", "stop", "step-changed m2/renew"}, stopped.Args[1:]...)
+	stopped.Starts(t)
+	stopped.Ends(t)
+	s.write("closed", "")
+	_, said = s.run("resume --yes")
+	require.Contains(t, said, "postponed on m3")
 }

@@ -132,7 +132,8 @@ func (l job) confirmPlan(ctx context.Context) error {
 	if rep.Outcome == launch.Interrupted { // it has not seen everything
 		return l.outcome(rep)
 	}
-	if rep.Err == nil {
+	onlyWaitsAtGate := rep.Outcome == launch.Waiting && rep.toApprove().Err == nil // The run says so itself.
+	if rep.Err == nil || onlyWaitsAtGate && l.yes {
 		if err := l.checkExpected(rep.toApprove()); err != nil || l.yes {
 			return err
 		}
