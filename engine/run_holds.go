@@ -12,8 +12,6 @@ type Hold struct {
 	Host   string
 	Reason string
 	Until  time.Time // when the gate opens; zero if that is unknown
-
-	NeedsPerson bool // The host has stopped with an error, which says what somebody has to do.
 }
 
 // Holds returns what holds work back, by host and in the order of the steps.
@@ -28,7 +26,7 @@ func (rep *Report) Holds() (holds []Hold) {
 			case step.Postponed != "" && (isDue || step.guards == restOfRun):
 				holds = append(holds, Hold{Host: host, Reason: step.Postponed, Until: step.until})
 			case step.Status == StatusFailed && !step.Tolerated && rep.IsWaiting():
-				holds = append(holds, Hold{Host: host, Reason: step.Reason, NeedsPerson: true})
+				holds = append(holds, Hold{Host: host, Reason: step.Reason})
 			}
 		}
 	}

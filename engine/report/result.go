@@ -121,15 +121,16 @@ func (s Style) table(w io.Writer, lines []Line) {
 func NotNow(rep *engine.Report, hosts []string) []string {
 	with := map[string][]string{}
 	var reasons []string
-	for _, hold := range rep.Holds() {
-		isListed := slices.Contains(with[hold.Reason], hold.Host)
-		if hold.NeedsPerson || isListed || !slices.Contains(hosts, hold.Host) {
-			continue
+	for _, host := range hosts {
+		for _, step := range rep.Steps[host] {
+			if step.Postponed == "" || slices.Contains(with[step.Postponed], host) {
+				continue
+			}
+			if with[step.Postponed] == nil {
+				reasons = append(reasons, step.Postponed)
+			}
+			with[step.Postponed] = append(with[step.Postponed], host)
 		}
-		if with[hold.Reason] == nil {
-			reasons = append(reasons, hold.Reason)
-		}
-		with[hold.Reason] = append(with[hold.Reason], hold.Host)
 	}
 	for i, reason := range reasons {
 		if len(with[reason]) < len(rep.Order) {
