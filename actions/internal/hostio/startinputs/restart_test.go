@@ -76,7 +76,7 @@ func TestRandomDamage(t *testing.T) {
 func TestLinksThatLeadNowhere(t *testing.T) {
 	s := newSite(t)
 	restart := s.apiServer("", "--token-auth-file=/site/link")
-	require.NoError(t, os.Mkdir(s.at("closed"), 0))
+	require.NoError(t, os.Mkdir(s.at("closed"), 0o401)) // Its owner cannot enter it.
 	require.NoError(t, os.Symlink("closed/dir", s.at("detour")))
 	isRoot := os.Getuid() == 0
 	for target, isMissing := range map[string]bool{
