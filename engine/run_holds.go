@@ -12,6 +12,7 @@ type Hold struct {
 	Host   string
 	Reason string
 	Until  time.Time // when the gate opens; zero if that is unknown
+	Waits  bool      // The run has ended with the reason as its error, because a person has to act.
 }
 
 // Holds returns what holds work back, by host and in the order of the steps.
@@ -26,7 +27,7 @@ func (rep *Report) Holds() (holds []Hold) {
 			case step.Postponed != "" && (isDue || step.guards == restOfRun):
 				holds = append(holds, Hold{Host: host, Reason: step.Postponed, Until: step.until})
 			case step.Status == StatusFailed && !step.Tolerated && rep.IsWaiting():
-				holds = append(holds, Hold{Host: host, Reason: step.Reason})
+				holds = append(holds, Hold{Host: host, Reason: step.Reason, Waits: true})
 			}
 		}
 	}

@@ -61,7 +61,7 @@ func Of(rep *engine.Report, in *engine.Invocation, now time.Time) Cluster {
 
 func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 	c.Outcome = rep.Outcome
-	c.Postponed = report.NotNow(rep, rep.Postponed())
+	c.Postponed = report.HeldBack(rep)
 	c.visit = visit{started: rep.Run.Started, origin: originOfThreshold(in), partial: in.Limit != ""}
 	c.visit.isRenewal = in.Playbook == advice.Renew
 	if rep.Err != nil {
@@ -182,7 +182,7 @@ func originOfThreshold(in *engine.Invocation) threshold.Origin {
 }
 
 func (c *Cluster) addChanges(rep *engine.Report, in *engine.Invocation) {
-	c.Run = &Run{ID: rep.Run.ID, Playbook: strings.TrimSuffix(filepath.Base(in.Playbook), ".yaml"), Ended: c.Checked, Outcome: rep.Outcome, Postponed: len(c.Postponed) > 0}
+	c.Run = &Run{ID: rep.Run.ID, Playbook: strings.TrimSuffix(filepath.Base(in.Playbook), ".yaml"), Ended: c.Checked, Outcome: rep.Outcome, Postponed: len(rep.Postponed()) > 0}
 	c.Warnings = report.WarningLines(rep)
 	sawTimer := func(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.Trust.Unattended }
 	c.visit.isByHand = !slices.ContainsFunc(c.Hosts, sawTimer)
@@ -194,7 +194,8 @@ func (c *Cluster) addChanges(rep *engine.Report, in *engine.Invocation) {
 		name, hasCertificates := c.hostName(host), false
 		for _, s := range rep.Steps[host] {
 			hasCertificates = hasCertificates || s.Outdated
-			if s.Status != engine.StatusChanged {
+			hasOnlyPrepared := c.Run.Postponed && s.Effect != engine.Changes // An example is a lookup for a gate.
+			if s.Status != engine.StatusChanged || hasOnlyPrepared {
 				continue
 			}
 			c.Run.Changed, c.visit.changed = true, union(c.visit.changed, name)

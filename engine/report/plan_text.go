@@ -38,7 +38,7 @@ func (p *planned) summary() string {
 		where += ", " + p.Text(how)
 	}
 	texts := append([]string{where + ": " + strings.Join(deeds, ", ") + "."}, p.costs()...)
-	if len(NotNow(p.rep, p.rep.Order)) > 0 {
+	if len(HeldBack(p.rep)) > 0 {
 		texts = append(texts, p.Say("What a closed gate guards has to wait until it opens."))
 	}
 	if later := p.perhaps(); later != "" {

@@ -70,7 +70,7 @@ func lines(rep *engine.Report, list []*tally, most int, s Style) (all []Line) {
 	if slices.Sort(unchecked); unchecked != nil {
 		all = append(all, Line{s.Say("not checked"), s.Names(slices.Compact(unchecked), mostNames)})
 	}
-	later := NotNow(rep, rep.Order)
+	later := HeldBack(rep)
 	for _, reason := range later {
 		all = append(all, Line{s.Text(notNow), reason})
 	}
@@ -114,30 +114,6 @@ func (s Style) table(w io.Writer, lines []Line) {
 		last = l.Label
 		fmt.Fprintf(w, "  %s  %s\n", display.Pad(label, width), display.Wrap(display.Line(l.Text), s.Width, width+4))
 	}
-}
-
-// NotNow returns why plays were left to a later run on some of these hosts. Hosts with the same
-// reason share an entry, which names them unless they are all hosts of the run.
-func NotNow(rep *engine.Report, hosts []string) []string {
-	with := map[string][]string{}
-	var reasons []string
-	for _, host := range hosts {
-		for _, step := range rep.Steps[host] {
-			if step.Postponed == "" || slices.Contains(with[step.Postponed], host) {
-				continue
-			}
-			if with[step.Postponed] == nil {
-				reasons = append(reasons, step.Postponed)
-			}
-			with[step.Postponed] = append(with[step.Postponed], host)
-		}
-	}
-	for i, reason := range reasons {
-		if len(with[reason]) < len(rep.Order) {
-			reasons[i] += " (" + display.Names(with[reason], mostNames) + ")"
-		}
-	}
-	return reasons
 }
 
 // nextRun says from when on a run has something to do on any host, also on a master that this one has left out.

@@ -195,12 +195,14 @@ func (r *repair) plannedCost(ctx context.Context, p proposal) (advice.Cost, erro
 		return p.Cost, nil
 	}
 	p.Cost.Postponed = ""
+	for _, hold := range plan.Report.Holds() {
+		if isWindow := !hold.Until.IsZero(); isWindow {
+			p.Cost.Postponed = cmp.Or(p.Cost.Postponed, hold.Reason)
+		}
+	}
 	var hosts, restarts []string
 	for _, host := range plan.Report.Order {
 		for _, s := range plan.Report.Steps[host] {
-			if s.Action == "maintenance-window" {
-				p.Cost.Postponed = cmp.Or(p.Cost.Postponed, s.Postponed)
-			}
 			if s.Effect == engine.Changes && (s.Status == engine.StatusPlanned || s.Status == engine.StatusPending) {
 				hosts = append(hosts, host)
 				restarts = append(restarts, s.Restarts...)

@@ -141,7 +141,7 @@ func (j *Job) mayRun(ctx context.Context, plan *engine.Plan, rep *engine.Report)
 // take over, it publishes nothing and changes the outcome to Due, because only a run can clean up.
 func (j *Job) concludeCheck(ctx context.Context, r *Result) {
 	if r.Outcome == Postponed {
-		for _, reason := range report.NotNow(r.Report, r.Report.Postponed()) {
+		for _, reason := range report.HeldBack(r.Report) {
 			fmt.Fprintf(j.cluster.opt.Notices, "not now: %s\n", display.Line(reason))
 		}
 	}

@@ -9,23 +9,13 @@ import (
 	"certbook/schema/display"
 )
 
-// windowSteps returns the steps of the action maintenance-window, on all hosts.
-func windowSteps(rep *engine.Report) (steps []*engine.StepReport) {
-	for _, host := range rep.Order {
-		for _, step := range rep.Steps[host] {
-			if step.Action == "maintenance-window" {
-				steps = append(steps, step)
-			}
-		}
-	}
-	return steps
-}
-
 // previewedTime returns the time at which a plan has judged a maintenance window, or "" if that was the present.
 func previewedTime(rep *engine.Report) string {
-	for _, step := range windowSteps(rep) {
-		if at, _ := step.PublicOutputs()["preview"].(string); at != "" {
-			return at
+	for _, host := range rep.Order {
+		for _, step := range rep.Steps[host] {
+			if at, _ := step.PublicOutputs()["preview"].(string); at != "" && step.Action == "maintenance-window" {
+				return at
+			}
 		}
 	}
 	return ""
@@ -43,8 +33,8 @@ func withoutPreview(argv []string, at string) []string {
 
 // windowHint tells somebody whose run was postponed by a maintenance window how to get past it.
 func (l job) windowHint(rep result) string {
-	isClosed := func(step *engine.StepReport) bool { return step.Postponed != "" }
-	if l.forTimer || !slices.ContainsFunc(windowSteps(rep.Report), isClosed) {
+	isWindow := func(hold engine.Hold) bool { return !hold.Until.IsZero() }
+	if l.forTimer || !slices.ContainsFunc(rep.Report.Holds(), isWindow) {
 		return ""
 	}
 	style := l.prompts.std.style(l.prompts.std.err, false)

@@ -84,6 +84,8 @@ func (r *Rollout) adopt(earlier *Rollout, replaced []string) {
 // Continue takes back Cancel, and gives every cluster another try that was not changed or has failed.
 // A failure costs budget until that try has succeeded.
 func (r *Rollout) Continue() {
+	// A person may have renewed such a cluster alone meanwhile, or given it another window.
+	wereHeldUp := r.Version >= versionWithNewLooks && len(r.waitsFor()) > 0
 	r.Cancelled, r.queues = false, nil
 	for i := range r.Members {
 		m := &r.Members[i]
@@ -102,7 +104,7 @@ func (r *Rollout) Continue() {
 		case m.Failed:
 			m.Step = Run
 		case m.Outside:
-		case !m.Changed && m.Step != Run:
+		case !m.Changed && (m.Step != Run || wereHeldUp):
 			m.Step, m.After = Look, time.Time{}
 		}
 	}

@@ -6,8 +6,11 @@ import (
 	"time"
 )
 
-// versionWithRechecks is the [Rollout.Version] from which the rule of health.go applies.
-const versionWithRechecks = 2
+// These are values of [Rollout.Version].
+const (
+	versionWithRechecks = 2 // The rule of health.go applies.
+	versionWithNewLooks = 3 // When it continues, it looks again at the clusters that others have held up.
+)
 
 // Rollout is the state of one playbook on its way through a fleet. Only its methods may change it.
 type Rollout struct {
@@ -105,7 +108,7 @@ func (m Member) isAt(site string) bool {
 
 // Rollout returns a rollout in which nothing has happened yet.
 func (f *Fleet) Rollout(id, playbook string, now time.Time) *Rollout {
-	r := &Rollout{Version: versionWithRechecks, ID: id, Fleet: f.Name, Playbook: playbook, Started: now, Policy: f.Policy, Looks: 10}
+	r := &Rollout{Version: versionWithNewLooks, ID: id, Fleet: f.Name, Playbook: playbook, Started: now, Policy: f.Policy, Looks: 10}
 	for _, c := range f.Clusters {
 		m := Member{Name: c.Name, Wave: c.Wave, Step: Look}
 		if c.Site != DefaultSite {

@@ -2,7 +2,10 @@ package documents
 
 import (
 	"slices"
+	"sync"
 
+	"certbook/actions"
+	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -10,10 +13,13 @@ import (
 // A guard is a step with which a site keeps a run from changing its hosts. One that stands next to a step of renew
 // has no effect on other playbooks, and nobody would notice that before the day on which it matters.
 
-// guardActions are the actions of guards.
-var guardActions = []string{"assert", "confirm", "maintenance-window", "postpone"}
+// builtInActions is only asked which actions are gates.
+var builtInActions = sync.OnceValue(func() engine.Registry { return actions.Registry(actions.Context{}) })
 
-func isGuard(step schema.Step) bool { return slices.Contains(guardActions, step.Action.Value) }
+func isGuard(step schema.Step) bool {
+	spec := builtInActions()[step.Action.Value]
+	return spec.Postpones || spec.IsGate != nil
+}
 
 // guards returns the guards that the user's overlays insert, except those that an overlay disables.
 func (l *Loaded) guards() (guards []schema.Step) {

@@ -4,10 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/gate"
-	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -37,17 +35,14 @@ func FindOverdue(rep, read *engine.Report) {
 		overdue.Cure = display.Message("do what the run asks for, and start it again")
 	}
 	now := time.Now()
-	isOverdue := func(c certs.Certificate) bool {
-		end, err := time.Parse(time.RFC3339, c.NotAfter)
-		isDue := c.State == string(kube.Due) || c.State == string(kube.Expired)
-		return err == nil && isDue && end.Sub(now) < lastDays
-	}
 	for _, found := range overview.New(read, now).Hosts {
 		host := rep.Hosts[found.Host]
-		if host == nil || found.Expiry == nil || hasUrgentFinding(host) || !slices.ContainsFunc(found.Expiry.Certificates, isOverdue) {
+		if host == nil || found.Expiry == nil || hasUrgentFinding(host) {
 			continue
 		}
-		host.Findings = append(slices.Clip(host.Findings), overdue)
+		if names, _ := found.Expiry.TooLateAt(now.Add(lastDays)); names != nil {
+			host.Findings = append(slices.Clip(host.Findings), overdue)
+		}
 	}
 }
 

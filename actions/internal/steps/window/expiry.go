@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"certbook/actions/certs"
-	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -13,18 +12,7 @@ import (
 // expiringBefore returns a finding if certificates of a host expire before the window opens. Its text
 // is the same every day, so that a timer does not take it for news.
 func expiringBefore(expiry certs.Expiry, opens time.Time) []engine.Finding {
-	var names []string
-	first := opens
-	for _, c := range expiry.Certificates {
-		end, err := time.Parse(time.RFC3339, c.NotAfter)
-		if err != nil || end.After(opens) || !needsRenewal(c) {
-			continue
-		}
-		names = append(names, c.Name)
-		if end.Before(first) {
-			first = end
-		}
-	}
+	names, first := expiry.TooLateAt(opens)
 	if names == nil {
 		return nil
 	}
@@ -38,40 +26,21 @@ func expiringBefore(expiry certs.Expiry, opens time.Time) []engine.Finding {
 	}}
 }
 
-// needsRenewal reports whether something fails when the certificate expires, unless a run renews it.
-func needsRenewal(c certs.Certificate) bool {
-	renewsItself := c.RenewedBy == kube.ByKubelet && !c.External
-	onlyInMemory := c.RenewedBy == kube.ByRestart
-	harmless := onlyInMemory && !slices.Contains(c.UsedBy, kube.APIServer)
-	unusedAndForeign := c.RenewedBy == kube.ByIssuer && !c.External && len(c.UsedBy) == 0
-	if kube.State(c.State) == kube.Unused || renewsItself {
-		return false
-	}
-	return !harmless && !unusedAndForeign
-}
-
 // reportOtherHosts adds the finding for certificates that only check-expiry has read: those of hosts that wait
 // for a window which was judged on another host, as with once, and the other certificates of a site.
 func reportOtherHosts(rep *engine.Report) {
 	var opens time.Time
-	reported := map[string]bool{}
-	for host, steps := range rep.Steps {
-		for _, step := range steps {
-			s, ok := step.Outputs.(state)
-			if !ok {
-				continue
-			}
-			reported[host] = reported[host] || s.TooLate
-			if t, err := time.Parse(time.RFC3339, s.Opens); err == nil && step.Postponed != "" && t.After(opens) {
-				opens = t
-			}
+	for _, hold := range rep.Holds() {
+		if hold.Until.After(opens) {
+			opens = hold.Until
 		}
 	}
-	if opens.IsZero() {
-		return
+	hasReported := func(step *engine.StepReport) bool {
+		found, _ := step.Outputs.(state)
+		return found.TooLate
 	}
 	for host, steps := range rep.Steps {
-		if expiry, ok := lastExpiry(steps); ok && !reported[host] {
+		if expiry, ok := lastExpiry(steps); ok && !slices.ContainsFunc(steps, hasReported) {
 			rep.Hosts[host].Findings = append(rep.Hosts[host].Findings, expiringBefore(expiry, opens)...)
 		}
 	}

@@ -179,7 +179,8 @@ func (d *FleetDocument) reasons() [][]FleetCluster {
 	})
 }
 
-// notes returns the reasons with their advice: all, or those that have room in so many rows, and at least one.
+// notes returns the reasons with their advice: all, or those that have room in so many rows. The worst one is always
+// among them, and so is that of the first cluster for which the others wait.
 func (d *FleetDocument) notes(s report.Style, all bool, room int) (text string, cut bool) {
 	for i, group := range d.reasons() {
 		reason, most := group[0].reason(s), 0
@@ -190,10 +191,12 @@ func (d *FleetDocument) notes(s report.Style, all bool, room int) (text string, 
 		for _, advice := range group[0].advice() {
 			note += "  " + display.Line(s.Text(advice)) + "\n"
 		}
-		if room -= rows(note, s); room < 0 && i > 0 && !all {
-			return text, true
+		holdsOthersUp := d.WaitsFor != nil && slices.Contains(names(group), d.WaitsFor[0])
+		if room -= rows(note, s); room < 0 && i > 0 && !all && !holdsOthersUp {
+			cut = true
+		} else {
+			text += note
 		}
-		text += note
 	}
 	return text, cut
 }

@@ -165,7 +165,7 @@ func reportOf(r *launch.Result) fleet.Report {
 		failed := failure(r.Err)
 		out.Reason, out.Next = failed.Reason, append(failed.Next, r.Next...)
 	case isHeld:
-		out.Reason = strings.Join(report.NotNow(r.Report, r.Report.Order), "; ")
+		out.Reason = strings.Join(report.HeldBack(r.Report), "; ")
 	case r.Attention:
 		out.Reason, out.Fix = mainFinding(found)
 		out.Reason = cmp.Or(out.Reason, strings.Join(r.Unfinished, "\n"), found.Sentence())
