@@ -2,9 +2,11 @@ package engine
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/engine/internal/resume"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -228,8 +230,8 @@ func (p *Plan) Undecided(flag string) error {
 	}
 	ifDone := p.resumeWith(flag, "--done", e.Steps...)
 	ifNot := p.resumeWith(flag, "--again", e.Steps...)
-	e.text += "next: " + display.Message("check that; if it has: %s\nnext: if not: %s", ifDone, ifNot)
-	return e
+	e.text = strings.TrimSuffix(e.text, "\n")
+	return advice.WithNext(e, advice.Manual(display.Message("check that; if it has: %s", ifDone)), advice.Manual(display.Message("if not: %s", ifNot)))
 }
 
 // resumeWith returns the command that resumes the operation with an answer about steps.

@@ -102,13 +102,15 @@ type ClusterLockedError struct {
 	Lock      Lock
 	Expires   time.Time // unless that run renews it
 	Resumable bool      // from this controller: its process has ended
-	Flag      string    // [Locking.Flag]
+
+	// Deprecated: The error no longer has a command. The result of the run says what to do.
+	Flag string
 }
 
 func (e *ClusterLockedError) Error() string {
 	expires := e.Expires.UTC().Format("15:04:05")
 	if e.Resumable {
-		return display.Message("an earlier run was interrupted and still locks the cluster: finish it with 'certbook resume %s', or wait until %s UTC", e.Lock.Run+e.Flag, expires)
+		return display.Message("run %s was interrupted, and still locks the cluster until %s UTC", e.Lock.Run, expires)
 	}
 	return display.Message("the cluster is locked by %s; wait for that run or stop it; if it has crashed, its lock expires at %s UTC", e.Lock, expires)
 }
@@ -122,21 +124,20 @@ func IsLocked(err error) bool {
 // AbandonedError is returned if another run has ended without releasing its lock.
 type AbandonedError struct {
 	Lock      Lock
-	Resumable bool   // from this controller
-	Final     bool   // a rollback would be refused
-	Flag      string // [Locking.Flag]
+	Resumable bool // from this controller
+
+	// Deprecated: The error no longer has a command for such a run. The result of the run says what to do.
+	Final bool
+	// Deprecated: See Final.
+	Flag string
 }
 
 func (e *AbandonedError) Error() string {
 	if e.Lock.Owner == "" {
 		return display.Message("locked by an unknown owner that is no longer running: %s does not contain a lock of Certbook; use --break-lock to take it over", LockFile)
 	}
-	if e.Resumable && e.Final {
-		return display.Message("an earlier run of %s was interrupted here and must be finished first: 'certbook resume %s'",
-			display.Line(e.Lock.Playbook), e.Lock.Run+e.Flag)
-	}
 	if e.Resumable {
-		return display.Message("an earlier run of %s was interrupted here and must be finished first: 'certbook resume %s'; or undo it: 'certbook rollback %[2]s'", display.Line(e.Lock.Playbook), e.Lock.Run+e.Flag)
+		return display.Message("run %s of %s was interrupted here, and must be finished first", e.Lock.Run, display.Line(e.Lock.Playbook))
 	}
 	fix := fmt.Sprintf("'certbook resume %[1]s' or 'certbook rollback %[1]s'", e.Lock.Run)
 	if e.Lock.Undoes != "" {
@@ -154,11 +155,13 @@ type Locking struct {
 	Break   bool                  // take over the abandoned locks of any run
 
 	Resumable func(run string) bool // reports whether this controller can resume the given run; nil for none
-	Final     func(run string) bool // reports whether a rollback of the given run would be refused; nil for none
 	Flag      string                // what 'certbook resume RUN' needs to find it, such as " --run-dir runs"
 
 	// Deprecated: use Related.
 	Own func(run string) bool
+
+	// Deprecated: The engine no longer advises a rollback of this controller's runs.
+	Final func(run string) bool
 }
 
 // CanResume reports whether this controller can resume a run, whose process has ended.
@@ -182,8 +185,7 @@ func (l Locking) takesOver(left Lock) (string, error) {
 	case l.Break:
 		return "--break-lock", nil
 	}
-	final := l.Final != nil && l.Final(left.Run)
-	return "", &AbandonedError{Lock: left, Resumable: l.CanResume(left.Run), Final: final, Flag: l.Flag}
+	return "", &AbandonedError{Lock: left, Resumable: l.CanResume(left.Run)}
 }
 
 // mayChangeHosts reports whether any step of the plan may change a host.

@@ -116,6 +116,21 @@ func (e Expiry) WarningsAboutCopy(file string) []string {
 	return nil
 }
 
+// dropWarningsAboutPlannedCopies removes from the steps of a plan the advice to update a copy that the plan updates.
+func dropWarningsAboutPlannedCopies(steps []*engine.StepReport) {
+	var planned []engine.Change
+	for _, step := range slices.Backward(steps) {
+		expiry, _ := step.Outputs.(Expiry) // No other step warns of copies.
+		for _, change := range planned {
+			isSettled := func(warning string) bool { return slices.Contains(expiry.WarningsAboutCopy(change.Path), warning) }
+			step.Warnings = slices.DeleteFunc(slices.Clone(step.Warnings), isSettled)
+		}
+		if step.Status == engine.StatusPlanned {
+			planned = append(planned, step.Changes...)
+		}
+	}
+}
+
 // olderCopies finds copies of admin.conf with an older certificate or CA.
 func olderCopies(files []engine.File, found []kube.Found, now time.Time) (copies []staleCopy) {
 	admin := kube.Find(found, catalog.AdminConf)

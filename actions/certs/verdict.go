@@ -49,6 +49,7 @@ func (c Controller) conclude(rep *engine.Report) {
 		host.Findings = steps.correctFindings(host.Findings, verdict, caIsPublished)
 		host.Findings = c.withRestraintOnRestarts(name, host, steps.proofs)
 		warnOfAggregatedAPIs(rep.Steps[name])
+		dropWarningsAboutPlannedCopies(rep.Steps[name])
 
 		isExplained := len(engine.Problems(host.Findings)) > 0 || steps.changed || host.Err != nil
 		if unproven := Unproven(steps.proofs.Uses); len(unproven) > 0 && !isExplained {

@@ -118,7 +118,7 @@ func (a *LockCluster) look(ctx context.Context, p engine.Probe) (lease, engine.R
 		return l, res, nil
 	case now.Before(l.expires()) && !breaksIt:
 		holder := engine.Holder{Owner: owner, Run: run, Since: l.Spec.acquired()}
-		return l, engine.Result{Outputs: ClusterLock{}}, &engine.ClusterLockedError{Lock: engine.Lock{Holder: holder, Now: now}, Expires: l.expires(), Resumable: a.by.CanResume(run), Flag: a.by.Flag}
+		return l, engine.Result{Outputs: ClusterLock{}}, &engine.ClusterLockedError{Lock: engine.Lock{Holder: holder, Now: now}, Expires: l.expires(), Resumable: a.by.CanResume(run)}
 	}
 	res.Warnings = append(res.Warnings, fmt.Sprintf("took over the cluster's lock from run %s of %s, which last renewed it %s ago", run, owner, display.Duration(now.Sub(l.Spec.renewed()))))
 	return l, res, nil

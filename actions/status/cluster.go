@@ -49,7 +49,7 @@ type Cluster struct {
 	memory memory
 	visit  visit
 	route  []advice.Step // It is set by Diagnose.
-	flags  string        // that commands need to find its runs, such as " --run-dir runs"
+	runDir string        // Commands need it to find its runs. It is "" for the default.
 
 	// WithRuns sets these.
 	lastRenewal *Run     // It is nil if there was none, or if it is Run.

@@ -64,3 +64,8 @@ func (c *Cluster) CompleteAdvice(scope advice.Scope) {
 		c.Hosts[i].Findings = findings
 	}
 }
+
+// Ways returns a sentence for each step of [Stopped.Next].
+//
+// Deprecated: Use [Stopped.Next].
+func (s Stopped) Ways(scope advice.Scope) []string { return sentences(s.Next(scope)) }

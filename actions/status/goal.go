@@ -8,7 +8,6 @@ import (
 	"certbook/actions"
 	"certbook/engine"
 	"certbook/engine/history"
-	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -23,6 +22,7 @@ type goal struct {
 
 	needsFix   bool // The command would fail again unless somebody removes the cause first.
 	goesBack   bool // The user is undoing a run, or backing out of a rotation.
+	isWayOut   bool // The command has a variable that avoids the failure.
 	hookFailed bool // A step of the user's overlay has failed, and no built-in one.
 }
 
@@ -33,6 +33,9 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	isLogged := func(r *history.Run) bool { return r.ID == run.ID && r.Origin.Invocation != nil }
 	if i := slices.IndexFunc(runs, isLogged); i >= 0 {
 		run = runs[i]
+	}
+	if owner := ownerOfLock(rep.Err, runs); owner != nil {
+		return Stopped{Operation: runs.Operation(owner), Halfway: true}.loggedGoal(scope)
 	}
 	operation := runs.Operation(run)
 	g := Stopped{Operation: operation, Halfway: operation.Unfinished()}.goal(scope)
@@ -56,16 +59,16 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		g.finish.Flags = advice.Join(append(g.finish.Flags.List(), doneFlags(rep)...)...)
 		g.finish.Text, g.needsFix = display.Message("undo by hand what the rollback cannot undo, then say so"), false
 	case origin.Undoes != "" && wayOut.Set != "":
-		g.finish, g.needsFix = withVariables(g.finish, wayOut).After(wayOut.Text), false
+		g.finish, g.needsFix = g.finish.With(wayOut.Set.List()...).After(wayOut.Text), false
 	case origin.Invocation.Playbook == rollbackPlaybook && gateRefused:
-		g.instead = g.finish.After(display.Message("or, if the run that you are rolling back has broken the cluster"))
-		g.instead.Set = "health_gate=false"
+		g.instead = g.finish.With("health_gate=false").After(display.Message("or, if the run that you are rolling back has broken the cluster"))
 	case origin.Undoes == "" && errors.As(rep.Err, &mistake):
 		correction := display.Message("correct that step in its file, and start a new run")
 		g.finish = again(origin.Invocation, scope).After(correction)
 		g.needsFix = false
 	case isNewRun && leavesNothing && wayOut.Text != "":
 		g.finish, g.needsFix = again(origin.Invocation, scope, wayOut.Set.List()...).After(wayOut.Text), false
+		g.isWayOut = wayOut.Set != ""
 	}
 	if assignment := overrulingAssignment(rep); assignment != "" {
 		g.instead = g.overruling(assignment, rep, origin, scope)
@@ -75,6 +78,21 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		g.instead = advice.Advice{}
 	}
 	return g
+}
+
+// ownerOfLock returns the run of this machine that has ended and left the lock which an error is about, or nil.
+func ownerOfLock(err error, runs history.Runs) *history.Run {
+	id := ""
+	if onHost, isLocked := errors.AsType[*engine.AbandonedError](err); isLocked {
+		id = onHost.Lock.Run
+	}
+	if onCluster, isLocked := errors.AsType[*engine.ClusterLockedError](err); isLocked && onCluster.Resumable {
+		id = onCluster.Lock.Run
+	}
+	if i := slices.IndexFunc(runs, func(r *history.Run) bool { return r.ID == id && r.Origin.Invocation != nil }); i >= 0 {
+		return runs[i]
+	}
+	return nil
 }
 
 // goal returns the goal of an operation, as far as its logs tell.
@@ -90,8 +108,10 @@ func (s Stopped) goal(scope advice.Scope) goal {
 	case g.finish.Verb == advice.VerbRollback:
 		g.finish.Text = display.Message("finish the rollback")
 		if last.Resumable() && s.editedDocument() == "" {
-			g.instead = scope.Complete(advice.Resume(last.ID)).After(display.Message("or go forward again"))
+			g.instead = s.command(advice.Resume(last.ID), scope).After(display.Message("or go forward again"))
 		}
+	case last.Postponed && last.Outcome == engine.OutcomeOK:
+		g.finish, g.needsFix = again(in, scope).After(display.Message("when its gates are open, repeat the run")), false
 	case leavesNothing && g.goesBack: // The masters may have recorded that decision, which no rollback erases.
 		g.finish = again(in, scope).After(display.Message("finish backing out"))
 	case leavesNothing:
@@ -132,31 +152,9 @@ func (s Stopped) newRun(scope advice.Scope) advice.Advice {
 
 // again returns the command that starts a run once more, with some more variables.
 func again(in *engine.Invocation, scope advice.Scope, set ...string) advice.Advice {
-	run := advice.Run(in.Playbook, set...)
-	inherited := scope.SettingsFor(run).Set
-	for _, assignment := range in.Set { // Another try also needs what other advice does not inherit, such as force.
-		name, _, _ := strings.Cut(assignment, "=")
-		if !slices.Contains(inherited, assignment) && run.Variable(name) == "" {
-			scrubbed, _ := schema.Scrub("", assignment)
-			set = append(set, scrubbed)
-		}
-	}
-	run.Set, run.Limit = advice.Join(set...), in.Limit
-	scope.Without = ""
-	return scope.Complete(run)
-}
-
-// withVariables returns a command with the variables of a way out, in place of the values that it had for them.
-func withVariables(command, wayOut advice.Advice) advice.Advice {
-	flags := command.Flags.List()
-	for i := len(flags) - 2; i >= 0; i-- {
-		if name, _, _ := strings.Cut(flags[i+1], "="); flags[i] == "--set" && wayOut.Variable(name) != "" {
-			flags = slices.Delete(flags, i, i+2)
-			i--
-		}
-	}
-	command.Set, command.Flags = wayOut.Set, advice.Join(flags...)
-	return command
+	earlier := advice.Run(in.Playbook, in.Set...)
+	earlier.Limit = in.Limit
+	return scope.Again(earlier, set...)
 }
 
 // wayOutOf returns what an error says about another try, or the zero value.
@@ -191,7 +189,7 @@ func (g goal) overruling(assignment string, rep *engine.Report, origin engine.Or
 	command.BreakLock = origin.BreakLock
 	switch g.finish.Verb {
 	case advice.VerbRollback, advice.VerbRepair:
-		command = withVariables(g.finish, advice.Advice{Set: advice.Join(assignment)})
+		command = g.finish.With(assignment)
 	case advice.VerbResume: // A resumed run takes no variables, so a new run has to take its place.
 		command.BreakLock = true
 		if isOwnPlaybook(origin.Invocation) { // Its commands would run a second time on the hosts that are done.

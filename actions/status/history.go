@@ -6,7 +6,6 @@ import (
 
 	"certbook/actions/access"
 	"certbook/actions/certs"
-	"certbook/actions/status/internal/identity"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema/advice"
@@ -20,13 +19,10 @@ const forgotten = 400 * 24 * time.Hour
 // which only runs are known, and what to do about a run that did not succeed. flags are added to
 // the commands that it suggests. Each cluster is listed once, the newest first.
 func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []Cluster {
-	all := oneForEach(list)
-	for i, r := range all.lastRuns(runs) {
-		if r != nil && all[i].hasMissed(r) {
-			all[i].catchUp(r)
-		}
+	all := oneForEach(list).withLogged(runs)
+	for _, c := range slices.Backward(all) { // If a key has led to several clusters in turn, the newest one gets it.
+		runs.Join(c.Keys())
 	}
-	all = oneForEach(append(all, all.onlyLogged(runs)...))
 	open := runs.Open()
 	for i, last := range all.lastRuns(runs) {
 		c := &all[i]
@@ -38,6 +34,16 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 		}
 	}
 	return slices.DeleteFunc(all, func(c Cluster) bool { return c.isForgotten(now) || c.isRetired() })
+}
+
+// withLogged returns the records with what only the logs of runs know, as after a crash.
+func (all records) withLogged(runs history.Runs) records {
+	for i, r := range all.lastRuns(runs) {
+		if r != nil && all[i].hasMissed(r) {
+			all[i].catchUp(r)
+		}
+	}
+	return oneForEach(append(all, all.onlyLogged(runs)...))
 }
 
 // aboutInventory says what to do if the advised commands may not reach the cluster.
@@ -60,17 +66,17 @@ func (c Cluster) hasLostInventoryTo(later Cluster) bool {
 
 // lastRuns returns the newest run on each cluster, or nil. A run of the playbook check counts as a check.
 func (all records) lastRuns(runs history.Runs) []*history.Run {
-	last, isTaken := make([]*history.Run, len(all)), map[identity.Source]bool{}
+	last, isTaken := make([]*history.Run, len(all)), map[history.Key]bool{}
 	for _, r := range slices.Backward(runs) {
 		in := r.Origin.Invocation
 		if !countsForStatus(in) || in.Playbook == advice.CheckOnly {
 			continue
 		}
 		i := slices.IndexFunc(all, func(c Cluster) bool { return c.Run != nil && c.Run.ID == r.ID })
-		if i < 0 && !isTaken[sourceOf(in)] {
-			i = slices.IndexFunc(all, func(c Cluster) bool { return c.wasReachedBy(in) })
+		if i < 0 && !isTaken[history.KeyOf(in)] {
+			i = slices.IndexFunc(all, func(c Cluster) bool { return c.Keys().Has(in) })
 		}
-		isTaken[sourceOf(in)] = true
+		isTaken[history.KeyOf(in)] = true
 		if i >= 0 && last[i] == nil {
 			last[i] = r
 		}
@@ -78,11 +84,11 @@ func (all records) lastRuns(runs history.Runs) []*history.Run {
 	return last
 }
 
-// onlyLogged returns a record for each source that has runs, but has left no result.
+// onlyLogged returns a record for each key that has runs, but has left no result.
 func (all records) onlyLogged(runs history.Runs) (logged records) {
 	for _, r := range slices.Backward(runs) {
 		in := r.Origin.Invocation
-		isKnown := func(c Cluster) bool { return c.wasReachedBy(in) }
+		isKnown := func(c Cluster) bool { return c.Keys().Has(in) }
 		if !countsForStatus(in) || slices.ContainsFunc(all, isKnown) || slices.ContainsFunc(logged, isKnown) {
 			continue
 		}
@@ -91,7 +97,7 @@ func (all records) onlyLogged(runs history.Runs) (logged records) {
 		if !c.catchUp(r) {
 			c.addLogged(runs, r)
 		}
-		c.memory.isGone = isGone(c.Inventory)
+		c.memory.isGone = c.key().IsGone()
 		logged = append(logged, c)
 	}
 	return logged

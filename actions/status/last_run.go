@@ -53,7 +53,7 @@ func (c Cluster) findRenewal(runs history.Runs) *Run {
 	unread := 50 // A site's own playbook may replace files every night, so only so many logs are read.
 	for _, r := range slices.Backward(runs) {
 		hasLeftFiles := r.HasReplaced() && r.Origin.Undoes == "" && r.Outcome != engine.OutcomeReverted
-		if !hasLeftFiles || !c.wasReachedBy(r.Origin.Invocation) {
+		if !hasLeftFiles || !c.Keys().Has(r.Origin.Invocation) {
 			continue
 		}
 		if run := loggedRun(r); run.Renewed > 0 && runs.Operation(r).UndoneBy() == nil {

@@ -28,7 +28,7 @@ type renewal struct {
 func (c *Cluster) addLogged(runs history.Runs, last *history.Run) {
 	byRun, byHost := map[string][]renewal{}, map[string]map[string]certs.Certificate{}
 	for _, r := range runs {
-		if !c.wasReachedBy(r.Origin.Invocation) {
+		if !c.Keys().Has(r.Origin.Invocation) {
 			continue
 		}
 		byRun[r.ID] = renewals(r, byRun[r.Origin.Undoes])

@@ -18,8 +18,8 @@ import (
 // merge returns the record of a cluster after a run or a check, which replaces only what it has looked at. It changes
 // neither argument. With follows, which [Cluster.follows] decides, the record takes the inventory of that run or check.
 func merge(known, seen Cluster, follows bool) Cluster {
-	sources := union(union(known.memory.Sources, seen.memory.Sources...), known.source(), seen.source())
-	mayDropName := seen.Run != nil && seen.source().HasPathOf(known.source()) // A check has no flag --cluster.
+	sources := union(union(known.memory.Sources, seen.memory.Sources...), known.key(), seen.key())
+	mayDropName := seen.Run != nil && seen.key().HasPathOf(known.key()) // A check has no flag --cluster.
 	if !mayDropName && seen.Given == "" && !known.hasGeneratedName() {
 		seen.Given, seen.memory.NameFromFlag = known.Given, known.memory.NameFromFlag
 	}

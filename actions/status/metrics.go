@@ -60,9 +60,10 @@ func (c Cluster) families() []metrics.Family {
 // familiesOfHosts returns the metrics of 'certbook check'. They have no dates of a host that was not read just now.
 func (c Cluster) familiesOfHosts() []metrics.Family {
 	found, skipped := c.current()
-	if len(c.Unfinished) > 0 && len(found.Hosts) > 0 { // A check reports that on the first host.
-		first := &found.Hosts[0]
-		first.Findings = append(slices.Clip(first.Findings), engine.Finding{Code: codes.RunUnfinished})
+	if n := len(c.Unfinished); n > 0 && len(found.Hosts) > 0 { // A check reports that on the same host.
+		hasStoppedThere := func(h overview.HostCheck) bool { return h.Host == c.Unfinished[n-1].host }
+		host := &found.Hosts[max(0, slices.IndexFunc(found.Hosts, hasStoppedThere))]
+		host.Findings = append(slices.Clip(host.Findings), engine.Finding{Code: codes.RunUnfinished})
 	}
 	families := overview.Metrics(found)
 	checked := slices.IndexFunc(families, func(f metrics.Family) bool { return f.Name == "certbook_host_checked" })

@@ -18,17 +18,20 @@ import (
 
 // advise adds what the logs know about the cluster, and what to do. last is its newest run, or nil.
 func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *history.Run, flags string, now time.Time) {
+	c.SetUnfinished(open, flags)
 	circumstances := diagnosis.Circumstances{Scope: c.scope(), ScopeIsPartial: true}
-	if last != nil && sourceOf(last.Origin.Invocation) == c.source() {
+	if last != nil && history.KeyOf(last.Origin.Invocation) == c.key() {
 		in := *last.Origin.Invocation
 		in.Set = slices.DeleteFunc(slices.Clone(in.Set), threshold.IsSetBy)
 		c.memory.Choice, circumstances.Scope = in.HostChoice, ScopeOf(&in)
+		circumstances.Scope.Access, circumstances.Scope.RunDir = c.memory.Access, c.runDir
+		if c.memory.NameFromFlag || len(c.memory.files) == 0 { // A log does not say whether the name was typed.
+			circumstances.Scope.Cluster = c.Given
+		}
 	}
-	circumstances.Scope.Access = slices.Concat(c.memory.Access, scopeWith(flags).Access)
-	c.SetUnfinished(open, flags)
-	stopped, hasStopped := lastStopped(runs, open, c.wasReachedBy)
+	stopped, hasStopped := lastStopped(runs, open, c.Keys().Has)
 	if hasStopped {
-		circumstances.Stopped = stopped.forDiagnosis(scopeWith(flags))
+		circumstances.Stopped = stopped.forDiagnosis(circumstances.Scope)
 	}
 	c.Diagnose(circumstances)
 	for i, h := range c.Hosts { // Unfinished has the stopped runs.
@@ -43,29 +46,25 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	resumes := slices.ContainsFunc(stored.Steps, func(a advice.Advice) bool { return a.Verb == advice.VerbResume })
 	cannotResume := isOpen && (resumes || stopped.Owns(stored.Run)) && stopped.editedDocument() != ""
 	isOutdated := c.hasExpiredSinceCheck(now) || missesOperation || cannotResume
+	var steps []advice.Advice
 	switch {
 	case last != nil && last.Running:
-		c.Next = nil
 	case len(c.Next) > 0 && len(stored.Steps) > 0 && !isOutdated:
-		c.Next = sentences(withRunDir(stored.Steps, flags))
+		steps = withRunDir(stored.Steps, c.runDir)
 	case isOpen:
-		c.Next = sentences(c.recommendFromLogs(stopped, circumstances, now))
+		steps = c.recommendFromLogs(stopped, circumstances, now)
 	default:
-		c.Next = c.nextForFindings(circumstances.Scope, now)
+		steps = c.recommendForFindings(c.heldBackGoal(runs, last, circumstances.Scope), circumstances.Scope, now)
 	}
+	c.Next = sentences(steps)
 }
 
-// withRunDir returns stored advice with the flag by which the reader of the status finds the run directory.
-func withRunDir(stored []advice.Advice, flag string) []advice.Advice {
-	steps := slices.Clone(stored)
-	for i, step := range steps {
-		flags := step.Flags.List()
-		if at := slices.Index(flags, "--run-dir"); at >= 0 {
-			flags = slices.Delete(flags, at, min(at+2, len(flags)))
-		}
-		steps[i].Flags = advice.Join(append(flags, advice.Words(flag).List()...)...)
+// heldBackGoal returns the goal of the last run, which may be nil, if gates still hold it back. Otherwise it is zero.
+func (c Cluster) heldBackGoal(runs history.Runs, last *history.Run, scope advice.Scope) goal {
+	if last == nil || !last.Postponed || len(c.Postponed) == 0 {
+		return goal{}
 	}
-	return steps
+	return Stopped{Operation: runs.Operation(last)}.loggedGoal(scope)
 }
 
 // recommendFromLogs is [Cluster.Recommend] for an operation that was killed, or after which more has happened.
@@ -102,41 +101,43 @@ func (c Cluster) repair(scope advice.Scope) advice.Advice {
 	return repair
 }
 
-// nextForFindings returns the command for a cluster on which no run has to be finished, unless its findings have one.
+// recommendForFindings returns the command for a cluster on which no run has stopped, unless its findings have one.
 // After a fix by hand that is a check, because the status cannot know of the fix.
-func (c Cluster) nextForFindings(scope advice.Scope, now time.Time) []string {
+func (c Cluster) recommendForFindings(heldBack goal, scope advice.Scope, now time.Time) []advice.Advice {
 	c.Next = nil
-	check := c.command(advice.Run(advice.CheckOnly)).Command()
+	check := c.command(advice.Run(advice.CheckOnly))
 	hasCommand := slices.ContainsFunc(c.attention(), func(p problem) bool { return p.Advised().HasCommand() })
 	due := slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool {
 		return !nextDue(h).IsZero() && nextDue(h).Before(now) && h.Expiry.CAs != ""
 	})
 	hasExpired := !c.firstEnd().IsZero() && c.firstEnd().Before(now)
 	namesProblem := c.Error != "" || len(c.Faults)+len(c.Locks)+len(c.attention()) > 0
+	next := check.After(display.Message("check the certificates"))
 	switch {
 	case hasExpired, slices.ContainsFunc(c.route, isRepair):
-		return []string{c.repair(scope).After(display.Message("repair the cluster")).String()}
-	case len(c.Unchecked)+len(c.hostErrors()) > 0: // The check at the end of this function comes first.
+		next = c.repair(scope).After(display.Message("repair the cluster"))
+	case heldBack.finish.HasCommand():
+		return c.choose(heldBack, nil, scope)
+	case len(c.Unchecked)+len(c.hostErrors()) > 0: // The check comes first.
 	case hasCommand, c.Urgency(now) == certs.Fine:
 		return nil
 	case due >= 0:
-		renewal := c.command(threshold.Renew(threshold.Of(c.Hosts[due].Expiry))).Command()
+		next = c.command(threshold.Renew(threshold.Of(c.Hosts[due].Expiry))).After(display.Message("renew the certificates that are due"))
 		if namesProblem {
-			return []string{display.Message("once that is solved, renew the certificates: %s", renewal)}
+			next.Text = display.Message("once that is solved, renew the certificates")
 		}
-		return []string{display.Message("renew the certificates that are due: %s", renewal)}
 	case len(c.faultsOfTimer()) > 0:
-		return []string{display.Message(
-			"once that is solved, repeat the command of the timer, or wait for its next run")}
+		next = advice.Manual(display.Message("once that is solved, repeat the command of the timer, or wait for its next run"))
 	case namesProblem:
-		return []string{display.Message("once that is solved, check again: %s", check)}
+		next.Text = display.Message("once that is solved, check again")
 	}
-	return []string{display.Message("check the certificates: %s", check)}
+	return []advice.Advice{next}
 }
 
-// fixOf returns the fix to show beside a problem. It is "" if that would compete with the next step, or repeat it.
+// fixOf returns the fix to show beside a problem. It is "" if an unfinished run would refuse that, or if it would
+// compete with the next step.
 func (c Cluster) fixOf(f engine.Finding) string {
-	hasNextCommand := len(c.Next) > 0 && (len(c.Unfinished)+len(c.memory.Recommended.Steps) > 0)
+	hasNextCommand := len(c.Unfinished) > 0 || len(c.Next) > 0 && len(c.memory.Recommended.Steps)+len(c.Postponed) > 0
 	if hasNextCommand && (f.Waits || f.Advised().HasCommand()) {
 		return ""
 	}

@@ -13,6 +13,7 @@ import (
 	"certbook/actions/status/internal/identity"
 	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
+	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/schema/advice"
 )
@@ -39,6 +40,8 @@ type visit struct {
 	isByHand  bool // It is a run, and no timer has started it.
 	isSilent  bool // It is such a run, and has no channels.
 	hasCheck  bool // A check has followed the run, and the hosts are as that has found them.
+
+	formerKeys history.Cluster // [Store.Recognize] has found these.
 
 	unreachable []string
 

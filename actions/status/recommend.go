@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"strings"
 
 	"certbook/actions/certs/overview"
 	"certbook/actions/internal/model/diagnosis"
@@ -27,11 +28,11 @@ func (c *Cluster) Recommend(
 	g := goalOf(rep, origin, runs, scope)
 	var before []advice.Step
 	if c.visit.hasCheck {
-		if earlier, found := LastStopped(runs, c.wasReachedBy); found && g.isPartOf(earlier) {
+		if earlier, found := LastStopped(runs, c.Keys().Has); found && g.isPartOf(earlier) {
 			g = earlier.loggedGoal(scope)
 			g.needsFix = true
 		}
-		before = c.stepsBefore(g, Circumstances(runs, c.wasReachedBy, scope))
+		before = c.stepsBefore(g, Circumstances(runs, c.Keys().Has, scope))
 	}
 	steps := c.choose(g, before, scope)
 	c.memory.Recommended, c.Next = recommendation{rep.Run.ID, steps, c.visit.hasCheck}, sentences(steps)
@@ -57,15 +58,8 @@ func (c Cluster) choose(g goal, before []advice.Step, scope advice.Scope) []advi
 	if needsRepair {
 		command = repair
 	}
-	if reach := c.reachHosts(g, command); reach != "" {
-		if lost := c.unreachable(); command.Verb == advice.VerbResume && g.isPartOfRepair() && len(lost) == 1 {
-			repair.Limit = advice.Without(lost...)
-			return []advice.Advice{
-				command.After(display.Message("start %s, then %s", lost[0], command.Text)),
-				repair.After(display.Message("or, if %s no longer exists, go on without it", lost[0])),
-			}
-		}
-		return append([]advice.Advice{advice.Manual(reach)}, then(command)...)
+	if steps := c.reachHosts(g, command, repair); steps != nil {
+		return steps
 	}
 
 	switch {
@@ -73,13 +67,18 @@ func (c Cluster) choose(g goal, before []advice.Step, scope advice.Scope) []advi
 		return withoutZero(g.finish.After(display.Message("fix the problem, then %s", g.finish.Text)), g.instead)
 	case len(before) == 0:
 		return withoutZero(g.finish, g.instead)
+	case g.isWayOut && before[0].Advice.Verb == advice.VerbRepair: // Both change a variable, so one of them is enough.
+		return orInstead(g.finish, before[0].Worded())
 	case !isRepair(before[0]):
 		return inOrder(before[0].Worded(), command)
 	case !g.isPartOfRepair():
 		return inOrder(repair, g.finish)
 	}
-	step := before[0].Worded()
-	return []advice.Advice{repair, step.After(display.Message("or instead, %s", step.Text))}
+	return orInstead(repair, before[0].Worded())
+}
+
+func orInstead(first, alternative advice.Advice) []advice.Advice {
+	return []advice.Advice{first, alternative.After(display.Message("or instead, %s", alternative.Text))}
 }
 
 // isRepair reports whether a step is a run for something that has stopped working.
@@ -139,9 +138,9 @@ func (c Cluster) stepsBefore(g goal, circumstances diagnosis.Circumstances) []ad
 	})
 }
 
-// reachHosts says what to do about hosts that cannot be reached while others can, before a command can work. It
-// returns "" if there are none.
-func (c Cluster) reachHosts(g goal, command advice.Advice) string {
+// reachHosts returns a command with what to do first about hosts that cannot be reached while others can, and the one
+// that goes on without them. It returns nil if there are no such hosts.
+func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advice {
 	var names []string
 	masters, lostMasters := 0, 0
 	for _, h := range c.Hosts {
@@ -163,26 +162,31 @@ func (c Cluster) reachHosts(g goal, command advice.Advice) string {
 		}
 	}
 	if len(names) == 0 || noHostAnswers {
-		return ""
+		return nil
 	}
-	start := display.Message("start %s, which cannot be reached", display.Names(names, most))
-	// These cannot leave out a host.
-	if command.Verb == advice.VerbResume || isRotation(g.operation.Last().Origin.Playbook) {
-		return start
+	lost := display.Names(names, most)
+	if !command.HasCommand() {
+		return []advice.Advice{advice.Reach(names...)}
 	}
-	text, quorum := advice.Reach(names...).String(), masters/2+1
-	needsEtcd := command.Verb == advice.VerbRepair || command.Runs(advice.Renew, advice.Recover)
-	switch {
-	case lostMasters == 0 || !needsEtcd:
-		return text
+	start := command.After(display.Message("start %s, then %s", lost, command.Text))
+	if command.Verb == advice.VerbResume && g.isPartOfRepair() {
+		command = repair
+	}
+	command.Limit = strings.TrimPrefix(command.Limit+","+advice.Without(names...), ",")
+	needsEtcd := lostMasters > 0 && (command.Verb == advice.VerbRepair || command.Runs(advice.Renew, advice.Recover))
+	switch quorum := masters/2 + 1; {
+	case command.Verb == advice.VerbResume, isRotation(g.operation.Last().Origin.Playbook): // These cannot leave out a host.
+		return []advice.Advice{start}
+	case !needsEtcd:
+		return []advice.Advice{start, command.After(display.Message("or go on without %s", lost))}
 	case masters-lostMasters < quorum:
-		return text + "; " + display.Message(
-			"but etcd needs %d of these %d masters for a quorum: with fewer, new certificates "+
+		return []advice.Advice{start, advice.Manual(display.Message(
+			"etcd needs %d of these %d masters for a quorum: with fewer, new certificates "+
 				"cannot restore the cluster; restore a snapshot ('etcdutl snapshot restore') or start one member with "+
-				"--force-new-cluster, neither of which Certbook does", quorum, masters)
+				"--force-new-cluster, neither of which Certbook does", quorum, masters))}
 	}
-	return text + "; " + display.Message(
-		"it counts towards etcd's quorum until you remove it ('etcdctl member remove')")
+	return []advice.Advice{start, command.After(display.Message(
+		"or, if %s no longer exists, remove it from etcd ('etcdctl member remove'), and go on without it", lost))}
 }
 
 // isWorker reports whether a host was read, and has no CAs of a control plane.

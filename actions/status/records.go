@@ -8,7 +8,6 @@ import (
 
 	"certbook/actions/certs/overview"
 	"certbook/actions/status/internal/identity"
-	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema/advice"
 )
@@ -85,7 +84,7 @@ func (all records) take(c Cluster) (known Cluster, others records) {
 }
 
 func (c Cluster) evidence() identity.Evidence {
-	e := identity.Evidence{Source: c.source(), Former: c.memory.Sources, IsGone: c.memory.isGone}
+	e := identity.Evidence{Key: c.key(), Former: c.memory.Sources, IsGone: c.memory.isGone}
 	e.IsNameGenerated = c.hasGeneratedName()
 	for _, h := range c.Hosts {
 		e.Hosts = append(e.Hosts, h.Host)
@@ -105,26 +104,33 @@ func (c Cluster) hasGeneratedName() bool {
 	return needsName && !c.memory.NameFromFlag && identity.EndsInHash(c.Given)
 }
 
-func (c Cluster) source() identity.Source {
-	return identity.Source{Name: c.Given, Inventory: c.Inventory, Root: c.Root}
+func (c Cluster) key() history.Key {
+	return history.Key{Name: c.Given, Inventory: c.Inventory, Root: c.Root}
 }
 
-func sourceOf(in *engine.Invocation) identity.Source {
-	return identity.Source{Name: in.Cluster, Inventory: in.Inventory, Root: in.Root}
+// Keys returns the keys of the runs that belong to the cluster.
+func (c Cluster) Keys() history.Cluster {
+	return slices.Concat(history.Cluster{c.key()}, c.memory.Sources, c.visit.formerKeys)
 }
 
-// wasReachedBy reports whether the source of a run is one of those that have led to the cluster. in may be nil.
-func (c Cluster) wasReachedBy(in *engine.Invocation) bool {
-	return in != nil && (sourceOf(in) == c.source() || slices.Contains(c.memory.Sources, sourceOf(in)))
+// Recognize finds the cluster that a run or a check has seen among those of the store and of the runs, and returns what
+// was known of it. That may have had another inventory or name. seen and the runs get all of its keys.
+func (s Store) Recognize(seen *Cluster, runs history.Runs) (known Cluster) {
+	stored, _ := s.records() // 'certbook status' names the files that cannot be read.
+	isSeenRun := func(r *history.Run) bool { return seen.Run != nil && r.ID == seen.Run.ID }
+	known, _ = stored.withLogged(slices.DeleteFunc(slices.Clone(runs), isSeenRun)).take(*seen)
+	seen.visit.formerKeys = union(seen.visit.formerKeys, known.Keys()...)
+	runs.Join(seen.Keys())
+	return known
 }
 
 // follows reports whether a record takes the inventory of a later result for its own. That inventory then says which
 // hosts belong to the cluster, and the advice names it.
 func (c Cluster) follows(seen Cluster) bool {
-	isSameFile := c.source().HasPathOf(seen.source()) && c.memory.Choice.Masters == seen.memory.Choice.Masters
-	wasUsedBefore := slices.Contains(c.memory.Sources, seen.source())
+	isSameFile := c.key().HasPathOf(seen.key()) && c.memory.Choice.Masters == seen.memory.Choice.Masters
+	wasUsedBefore := slices.Contains(c.memory.Sources, seen.key())
 	switch {
-	case c.source() == seen.source(), isSameFile:
+	case c.key() == seen.key(), isSameFile:
 		return true
 	case seen.memory.isGone && !c.memory.isGone && (wasUsedBefore || seen.ByCheck): // A rollback has the path of its run.
 		return false
@@ -171,7 +177,7 @@ func (c Cluster) nameFor(h overview.HostCheck) string {
 // withInventoryOf returns c with the inventory and the host names of another record. Its commands lose their flags, and
 // get those of that inventory when the status is read.
 func (c Cluster) withInventoryOf(other Cluster) Cluster {
-	if c.source() == other.source() {
+	if c.key() == other.key() {
 		return c
 	}
 	bare := func(a advice.Advice) advice.Advice {

@@ -20,46 +20,38 @@ func ScopeOf(in *engine.Invocation) advice.Scope {
 		if playbook != in.Playbook {
 			return advice.Settings{}
 		}
-		return advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set}
+		return advice.Settings{Overlays: slices.Concat(in.SiteOverlays, in.Overlays), Vars: in.Vars, Set: in.Set}
 	}
 	return scope
 }
 
-// scope returns what a command needs to work on the cluster, except the run directory.
+// scope returns what a command needs to work on the cluster. A renewal gets the overlays and variables of the last one.
 func (c Cluster) scope() advice.Scope {
-	hosts := ScopeOf(&engine.Invocation{HostChoice: c.memory.Choice, Inventory: c.Inventory, Root: c.Root}).Hosts
-	return advice.Scope{Hosts: hosts, Cluster: c.Given, Access: c.memory.Access}
+	scope := ScopeOf(&engine.Invocation{HostChoice: c.memory.Choice, Inventory: c.Inventory, Root: c.Root})
+	scope.Cluster, scope.Access, scope.RunDir = c.Given, c.memory.Access, c.runDir
+	scope.Settings = func(playbook string) advice.Settings {
+		if playbook == advice.CheckOnly {
+			return advice.Settings{}
+		}
+		return settingsIn(c.memory.Settings)
+	}
+	return scope
 }
 
 // command returns some advice with the flags for the cluster and its run directory.
-func (c Cluster) command(a advice.Advice) advice.Advice {
-	scope := c.scope()
-	scope.Access = slices.Concat(scope.Access, advice.Words(c.flags).List())
-	if !a.Runs(advice.CheckOnly) {
-		scope.Access = append(c.memory.Settings.List(), scope.Access...)
-	}
-	return scope.Complete(a)
-}
+func (c Cluster) command(a advice.Advice) advice.Advice { return c.scope().Complete(a) }
 
 // withSiteFiles gives a renewal the overlays and variables of the last one, if a check without them has advised it.
 func (c Cluster) withSiteFiles(a advice.Advice) advice.Advice {
-	hasFiles := func(flags advice.Words) bool {
-		return slices.Contains(flags.List(), "-f") || slices.Contains(flags.List(), "--vars")
-	}
-	if a.Runs(advice.Renew) && a.Flags != "" && !hasFiles(a.Flags) && hasFiles(c.memory.Settings) {
-		a.Flags = advice.Join(slices.Concat(a.Flags.List(), c.memory.Settings.List())...)
+	hasFiles := func(s advice.Settings) bool { return len(s.Overlays)+len(s.Vars) > 0 }
+	if site := settingsIn(c.memory.Settings); a.Runs(advice.Renew) && a.Flags != "" && !hasFiles(settingsIn(a.Flags)) && hasFiles(site) {
+		return a.WithSettings(c.scope().SettingsFor(a))
 	}
 	return a
 }
 
 // readerScope returns the scope that completes the commands in the status of the cluster and in its messages.
-func (c Cluster) readerScope() *advice.Scope {
-	scope := c.scope()
-	if flags := advice.Words(c.flags).List(); len(flags) == 2 && flags[0] == "--run-dir" {
-		scope.RunDir = flags[1]
-	}
-	return new(scope.ForUser())
-}
+func (c Cluster) readerScope() *advice.Scope { return new(c.scope().ForUser()) }
 
 // Diagnose leaves only the causes among the findings of all hosts, and gives each the advice that can be followed now.
 func (c *Cluster) Diagnose(circumstances diagnosis.Circumstances) {

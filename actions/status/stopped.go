@@ -21,6 +21,8 @@ import (
 type Stopped struct {
 	history.Operation
 	Halfway bool // It has left changes. Otherwise it was interrupted before the first one.
+
+	Edited string // It names the documents that 'certbook resume' has found changed, and may be "".
 }
 
 // LastStopped returns the newest operation on a cluster that has left changes halfway. If there is none, it
@@ -33,7 +35,7 @@ func lastStopped(runs history.Runs, open []history.Operation, isOfCluster func(*
 	concerns := func(r *history.Run) bool { return r.Origin.Invocation != nil && isOfCluster(r.Origin.Invocation) }
 	for _, op := range slices.Backward(open) {
 		if concerns(op.Last()) {
-			return Stopped{op, true}, true
+			return Stopped{Operation: op, Halfway: true}, true
 		}
 	}
 	for _, r := range slices.Backward(runs) {
@@ -59,25 +61,36 @@ func (s Stopped) Finish(scope advice.Scope) advice.Advice {
 	case r.Origin.Repair.HasCommand(): // The run was only one of its steps.
 		return r.Origin.Repair
 	case r.Origin.Undoes != "":
-		return rollbackAgain(r, scope)
+		return s.rollbackAgain(r, scope)
 	case s.isBackedOutSince():
-		return scope.Complete(advice.Rollback(r.ID))
+		return s.command(advice.Rollback(r.ID), scope)
 	case r.Resumable() && s.editedDocument() == "":
-		return scope.Complete(advice.Resume(r.ID))
+		return s.command(advice.Resume(r.ID), scope)
 	}
 	return advice.Advice{}
 }
 
+// command completes the advice to resume the operation or to roll it back. Those commands take the inventory from the
+// log, unless it was moved or came from standard input.
+func (s Stopped) command(a advice.Advice, scope advice.Scope) advice.Advice {
+	r := s.Last()
+	if in := r.Origin.Invocation; in != nil && (in.Inventory == "-" || in.Inventory != r.Inventory()) {
+		scope.Access = slices.Concat(engine.HostChoice{MoreInventories: in.MoreInventories}.Flags(r.Inventory()), scope.Access)
+	}
+	return scope.Complete(a)
+}
+
 // rollbackAgain returns the command that repeats a rollback, with its overlays, variables and limit.
-func rollbackAgain(r *history.Run, scope advice.Scope) advice.Advice {
-	command, in := scope.Complete(advice.Rollback(r.Origin.Undoes)), r.Origin.Invocation
+func (s Stopped) rollbackAgain(r *history.Run, scope advice.Scope) advice.Advice {
+	command, in := s.command(advice.Rollback(r.Origin.Undoes), scope), r.Origin.Invocation
 	if in == nil || in.Playbook != rollbackPlaybook { // The rollback of a rotation finds its flags itself.
 		return command
 	}
 	if r.Outcome != engine.OutcomeOK && isLimited(r) {
 		command.Limit = in.Limit
 	}
-	return command.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set})
+	command.Set = advice.Join(in.Set...) // The log has no secrets.
+	return command.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars})
 }
 
 // isLimited reports whether a rollback was only meant for some of the hosts that its run has changed.
@@ -92,23 +105,25 @@ func isLimited(rollback *history.Run) bool {
 // Undo returns the command that undoes the operation, or the zero value if that would be refused.
 func (s Stopped) Undo(scope advice.Scope) advice.Advice {
 	if r := s.Last(); r.Origin.Undoes == "" && CanBeUndone(r) {
-		return scope.Complete(advice.Rollback(r.ID)).After(display.Message("or undo it"))
+		return s.command(advice.Rollback(r.ID), scope).After(display.Message("or undo it"))
 	}
 	return advice.Advice{}
 }
 
-// Ways returns a sentence for the command that finishes the operation, and one for the alternative, if there is any.
-func (s Stopped) Ways(scope advice.Scope) (lines []string) {
+// Next returns the command that finishes the operation, and the alternative if there is any.
+func (s Stopped) Next(scope advice.Scope) []advice.Advice {
 	if s.Last().Origin.Invocation == nil { // Such a run can be neither resumed nor undone.
 		return nil
 	}
 	s.Halfway = true
-	return sentences(Cluster{}.choose(s.loggedGoal(scope), nil, scope))
+	return Cluster{}.choose(s.loggedGoal(scope), nil, scope)
 }
 
 // loggedGoal returns the goal of an operation whose error only exists as a text.
 func (s Stopped) loggedGoal(scope advice.Scope) goal {
-	logged := ScopeOf(s.Last().Origin.Invocation)
+	in := *s.Last().Origin.Invocation
+	in.Inventory = s.Last().Inventory()
+	logged := ScopeOf(&in)
 	scope.Hosts, scope.Settings = logged.Hosts, logged.Settings
 	g := s.goal(scope)
 	if byHand := s.undoByHand(); g.goesBack && !byHand.IsZero() {
@@ -199,7 +214,8 @@ func (s Stopped) forDiagnosis(scope advice.Scope) *diagnosis.Stopped {
 		stopped.Undo = advice.Advice{}
 	}
 	if s.Halfway {
-		stopped.What = s.unfinished().String()
+		u := s.unfinished()
+		stopped.What, stopped.At = u.String(), u.host
 	}
 	return stopped
 }
@@ -298,14 +314,17 @@ func (s Stopped) isFollowedBy(matches func(*history.Run) bool) bool {
 	}
 	runs, _ := history.DirOf(last.Log).Runs() // 'certbook status' names logs that cannot be read.
 	return slices.ContainsFunc(runs, func(r *history.Run) bool {
-		isOfCluster := r.Origin.Invocation != nil && sourceOf(r.Origin.Invocation) == sourceOf(last.Origin.Invocation)
-		return isOfCluster && r.Started.After(last.Started) && matches(r)
+		return last.Cluster().Has(r.Origin.Invocation) && r.Started.After(last.Started) && matches(r)
 	})
 }
 
 func (s Stopped) unfinished() Unfinished {
 	r, rep := s.Last(), s.lastReport()
 	u := Unfinished{Run: r.ID, Playbook: r.Origin.Playbook, Ended: r.Ended(), ending: ending(r, rep)}
+	hasStoppedThere := func(host string) bool { return rep.Hosts[host].Err != nil || r.InFlight[host] != "" }
+	if i := slices.IndexFunc(rep.Order, hasStoppedThere); i >= 0 {
+		u.host = rep.Order[i]
+	}
 	if s.hasFailed() {
 		u.failure = report.Failures(rep)
 	}

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/status/internal/identity"
 	"certbook/actions/status/internal/news"
 	"certbook/engine"
 	"certbook/engine/history"
@@ -41,7 +40,7 @@ type memory struct {
 	commandLine
 
 	Observations map[string]observation `json:"observations,omitempty"`
-	Sources      []identity.Source      `json:"sources,omitempty"`      // Commands have reached the cluster through these.
+	Sources      []history.Key          `json:"sources,omitempty"`      // Commands have reached the cluster through these.
 	WaitingRun   string                 `json:"waiting_run,omitempty"`  // This run has only waited for somebody.
 	RenewBefore  time.Duration          `json:"renew_before,omitempty"` // Release 0.8.0 has stored one threshold for all hosts.
 
@@ -76,7 +75,7 @@ func (s Store) Save(c *Cluster) (news []string, err error) { return s.SaveFor(c,
 // only printed, is still news to them.
 func (s Store) SaveFor(c *Cluster, channels string) (news []string, err error) {
 	seen := *c
-	seen.memory.isGone = isGone(seen.Inventory)
+	seen.memory.isGone = seen.key().IsGone()
 	seen.visit.isSilent = channels == "" && seen.visit.isByHand
 	var runs history.Runs
 	if seen.Run == nil && len(seen.Unfinished) > 0 {
@@ -206,14 +205,9 @@ func read(name string) (Cluster, error) {
 		return Cluster{}, fmt.Errorf("%s: %w", name, err)
 	}
 	display.Learn(f.Phrases)
-	f.files, f.isGone = []string{name}, isGone(f.Inventory)
+	f.files, f.isGone = []string{name}, f.key().IsGone()
 	f.Cluster.memory = f.memory
 	return f.Cluster, nil
-}
-
-func isGone(inventory string) bool {
-	_, err := os.Stat(inventory)
-	return filepath.IsAbs(inventory) && errors.Is(err, fs.ErrNotExist)
 }
 
 // phrases returns what a later process needs to show the cluster in another language.

@@ -162,10 +162,9 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 	for _, c := range list {
 		c.text(report.Style{Language: l, Scope: c.readerScope()}, w, now, width)
 	}
-	if len(list) > 0 && !timer {
-		scope := list[0].readerScope()
-		scope.Access = slices.Concat(list[0].memory.Settings.List(), scope.Access)
-		fmt.Fprintf(w, "\n%s\n", display.Wrap(scope.Text(l, display.Message(NoTimer)), width, 0))
+	// A timer would have the overlays of the last renewal, so it is not suggested while those may be the problem.
+	if len(list) > 0 && !timer && list[0].Outcome == engine.OutcomeOK && len(list[0].Unfinished) == 0 {
+		fmt.Fprintf(w, "\n%s\n", display.Wrap(list[0].readerScope().Text(l, display.Message(NoTimer)), width, 0))
 	}
 }
 

@@ -19,6 +19,7 @@ type Unfinished struct {
 	Next     []string `json:"next" examples:"[['or undo it: certbook rollback RUN']]" doc:"what to do about it"`
 
 	ending  string // It is Ended in plain words.
+	host    string // The run has stopped there. It is "" if that is unknown.
 	failure string // It is the error of that run, or "".
 }
 
@@ -40,18 +41,18 @@ func (s Store) Locks(c Cluster) []Lock {
 	return known.Locks
 }
 
-// SetUnfinished records which of the open operations are on this cluster. flags are added to the
-// commands that it suggests.
+// SetUnfinished records which of the open operations are on this cluster. flags is what the
+// commands that it suggests need to find the runs, such as " --run-dir runs".
 func (c *Cluster) SetUnfinished(open []history.Operation, flags string) {
-	c.Unfinished, c.flags = nil, flags
-	scope := scopeWith(flags)
+	c.Unfinished, c.runDir = nil, runDirIn(flags)
+	scope := c.scope()
 	for _, op := range open {
-		if !c.wasReachedBy(op.Last().Origin.Invocation) {
+		if !c.Keys().Has(op.Last().Origin.Invocation) {
 			continue
 		}
-		stopped := Stopped{op, true}
+		stopped := Stopped{Operation: op, Halfway: true}
 		u := stopped.unfinished()
-		u.Next = stopped.Ways(scope)
+		u.Next = sentences(stopped.Next(scope))
 		c.Unfinished = append(c.Unfinished, u)
 	}
 }
@@ -62,9 +63,6 @@ func (c Cluster) finishedByHand() advice.Advice {
 	check.BreakLock = true
 	return check.After(display.Message("or, if you have done the rest by hand"))
 }
-
-// scopeWith returns a scope that adds some flags, such as " --run-dir runs", to every command.
-func scopeWith(flags string) advice.Scope { return advice.Scope{Access: advice.Words(flags).List()} }
 
 func (c Cluster) isUnfinished(run string) bool {
 	return slices.ContainsFunc(c.Unfinished, func(u Unfinished) bool { return u.Run == run })

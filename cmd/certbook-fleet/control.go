@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -51,7 +52,7 @@ func (s session) approve(ctx context.Context, wave, plans string) error {
 		return wrongUsage{display.Errorf("the rollout has no wave %q, only %s%s", wave, display.Names(waves, 10), schema.Suggest(wave, waves))}
 	}
 	if plans != "" && plans != now.PlansID(wave) {
-		return display.Errorf("the plans that wait in wave %q are no longer those of --plans, so nothing was approved\nnext: %s", wave, s.command("status"))
+		return s.seeStatus(display.Errorf("the plans that wait in wave %q are no longer those of --plans, so nothing was approved", wave))
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
@@ -62,9 +63,9 @@ func (s session) approve(ctx context.Context, wave, plans string) error {
 	}
 	switch {
 	case err != nil:
-		return display.Errorf("the approval may not have arrived: %v\nnext: %s", err, s.command("status"))
+		return s.seeStatus(display.Errorf("the approval may not have arrived: %v", err))
 	case approved == 0:
-		return display.Errorf("no cluster of wave %q waits for an approval\nnext: %s", wave, s.command("status"))
+		return s.seeStatus(display.Errorf("no cluster of wave %q waits for an approval", wave))
 	}
 	now.printPlans(s.out, wave)
 	fmt.Fprintf(s.out, "Approved the plans of %s in wave %s.\n", display.Count(approved, "cluster"), wave)
@@ -99,8 +100,13 @@ func (s session) requireRunning(ctx context.Context) error {
 	case errors.Is(err, errRunning):
 		return nil
 	case err == nil, errors.Is(err, errAborted):
-		return display.Errorf("the last rollout of %q has ended\nnext: %s", s.name, s.command("status"))
+		return s.seeStatus(display.Errorf("the last rollout of %q has ended", s.name))
 	default:
 		return s.explain(err)
 	}
+}
+
+// seeStatus advises to look at the rollout after a problem.
+func (s session) seeStatus(problem error) error {
+	return advice.WithNext(problem, advice.Manual(s.command("status")))
 }

@@ -16,6 +16,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -49,9 +50,13 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	if _, ok := errors.AsType[*schema.Diagnostic](err); ok {
 		prefix = "" // each line starts with file:line:column
 	}
-	for line := range strings.Lines(strings.TrimSpace(err.Error())) {
+	problems, steps := advice.SplitNext(err)
+	for line := range strings.Lines(strings.TrimSpace(problems)) {
 		fmt.Fprintln(errOut, display.Text(prefix+language().Text(strings.TrimSuffix(line, "\n"))))
 		prefix = ""
+	}
+	for _, step := range steps {
+		fmt.Fprintln(errOut, language().Say("next:"), display.Line(language().Text(step.String())))
 	}
 	if _, usage := errors.AsType[wrongUsage](err); usage || cmd == root {
 		return 2
@@ -150,7 +155,7 @@ func (c *connection) openNamed(cmd *cobra.Command, arg string) (session, error) 
 	}
 	f, err := fleet.Load(arg)
 	if err != nil {
-		return session{}, wrongUsage{fmt.Errorf("%w\nnext: %s", err, display.Message("give the name of the fleet instead of its document"))}
+		return session{}, wrongUsage{advice.WithNext(err, advice.Manual(display.Message("give the name of the fleet instead of its document")))}
 	}
 	return c.open(cmd, arg, f.Name)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -47,7 +48,7 @@ fleet file and starts a rollout, unless one is still running.`,
 			defer s.Close()
 			err = s.schedule(cmd.Context(), o, cron, remove)
 			if _, none := errors.AsType[*serviceerror.NotFound](err); none {
-				return display.Errorf("%q has no schedule\nnext: %s", s.name, s.command("schedule", "--cron", "30 2 * * *"))
+				return advice.WithNext(display.Errorf("%q has no schedule", s.name), advice.Manual(s.command("schedule", "--cron", "30 2 * * *")))
 			} else if _, invalid := errors.AsType[*serviceerror.InvalidArgument](err); invalid {
 				return wrongUsage{display.Errorf("--cron %q: %v; write it like --cron '30 2 * * *'", cron, err)}
 			}

@@ -8,17 +8,18 @@ import (
 	"slices"
 	"time"
 
+	"certbook/cmd/internal/fleet"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"go.temporal.io/api/enums/v1"
 	"go.temporal.io/api/serviceerror"
 	"go.temporal.io/sdk/client"
-
-	"certbook/cmd/internal/fleet"
-	"certbook/engine"
-	"certbook/engine/history"
-	"certbook/schema"
-	"certbook/schema/display"
 )
 
 var defaultLimits = limits{AbsentAfter: time.Minute, LostAfter: time.Hour, MaxEvents: 4000}
@@ -55,8 +56,8 @@ func (o order) load(file string) (*fleet.Fleet, error) {
 // errRollback refuses to roll out the playbook that undoes a single run.
 func errRollback(file, site string) error {
 	command := engine.Command{Argv: []string{"certbook", "fleet", "rollback", file, "--limit", "site=" + site}}.Line()
-	return display.Errorf("the playbook %s undoes a single run, and cannot be rolled out\nnext: at each site, with the --run-dir of its worker: %s",
-		fleet.RollbackPlaybook, command)
+	return advice.WithNext(display.Errorf("the playbook %s undoes a single run, and cannot be rolled out", fleet.RollbackPlaybook),
+		advice.Manual(display.Message("at each site, with the --run-dir of its worker: %s", command)))
 }
 
 func startCommand(conn *connection) *cobra.Command {
@@ -79,7 +80,7 @@ func startCommand(conn *connection) *cobra.Command {
 			defer s.Close()
 			continued, err := begin(cmd.Context(), s, f, o, anew)
 			if errors.Is(err, errRunning) {
-				return display.Errorf("a rollout of %q is running, so none was started\nnext: %s", f.Name, s.command("status"))
+				return s.seeStatus(display.Errorf("a rollout of %q is running, so none was started", f.Name))
 			} else if err != nil {
 				return err
 			}

@@ -45,7 +45,8 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 	for _, r := range later {
 		continuesAnother := r.Origin.Undoes != "" || r.Origin.Resumes != ""
 		retries := first.Origin.Undoes != "" && continuesAnother && all.original(r) == all.original(first)
-		if !r.succeeded() || !retries && !sameCluster(first, r) && r.Origin.Displaces[op.Last().ID] == nil {
+		isOfCluster := r.Origin.Invocation != nil && r.Cluster().Has(first.Origin.Invocation)
+		if !r.succeeded() || !retries && !isOfCluster && r.Origin.Displaces[op.Last().ID] == nil {
 			continue
 		}
 		by := Operation{Attempts: Runs{r}}
@@ -96,12 +97,4 @@ func covers(later, earlier string) bool {
 	renewals := []string{"renew", "recover", "restore-ca", "extend-ca"}
 	repaired := []string{"renew", "recover", "rollback"}
 	return later == earlier || slices.Contains(renewals, later) && slices.Contains(repaired, earlier)
-}
-
-// sameCluster reports whether two runs were for the same inventory, which may have got its name
-// in between.
-func sameCluster(earlier, later *Run) bool {
-	a, b := earlier.Origin.Invocation, later.Origin.Invocation
-	return a != nil && b != nil && a.Inventory == b.Inventory && a.Root == b.Root &&
-		a.Masters == b.Masters && slices.Equal(a.MoreInventories, b.MoreInventories) && (a.Cluster == "" || a.Cluster == b.Cluster)
 }

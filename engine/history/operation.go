@@ -9,8 +9,8 @@ import (
 	"certbook/schema/display"
 )
 
-// Operation is a run with all that resumed it. It is resumed and rolled back as a whole, whichever
-// of them is named.
+// Operation is a run with all that resumed it, or a rollback with all that repeated it. It is resumed and rolled back
+// as a whole, whichever of them is named.
 type Operation struct {
 	Attempts  Runs // oldest first; never empty
 	Rollbacks Runs // the runs that undid it, or tried to, oldest first
@@ -24,14 +24,14 @@ func (all Runs) Operation(run *Run) Operation {
 	}
 	// The attempts are found by their links, not by their times, because the clock may have been set back.
 	seen := map[string]bool{} // Forged logs could resume each other in a circle.
-	for !seen[run.ID] && find(run.Origin.Resumes) >= 0 {
+	for !seen[run.ID] && find(all.continuedBy(run)) >= 0 {
 		seen[run.ID] = true
-		run = all[find(run.Origin.Resumes)]
+		run = all[find(all.continuedBy(run))]
 	}
 	op := Operation{Attempts: Runs{run}}
 	for i := 0; i < len(op.Attempts); i++ {
 		for _, r := range all {
-			if r.Origin.Resumes == op.Attempts[i].ID && r.ID != run.ID {
+			if r.Origin.Undoes == run.Origin.Undoes && all.continuedBy(r) == op.Attempts[i].ID && r.ID != run.ID {
 				op.Attempts = append(op.Attempts, r)
 			}
 		}
@@ -45,6 +45,25 @@ func (all Runs) Operation(run *Run) Operation {
 		}
 	}
 	return op
+}
+
+// continuedBy returns the ID of the attempt that a run continues, or "". A rollback continues the last one of the same
+// run if that has not succeeded, nothing was resumed since, and it has all of its hosts.
+func (all Runs) continuedBy(r *Run) string {
+	if r.Origin.Undoes == "" {
+		return r.Origin.Resumes
+	}
+	for _, earlier := range slices.Backward(all[:slices.IndexFunc(all, func(other *Run) bool { return other.ID == r.ID })]) {
+		if earlier.Origin.Undoes != r.Origin.Undoes && earlier.Origin.Resumes == "" {
+			continue
+		}
+		isLeftOut := func(host string) bool { return !slices.Contains(r.Hosts, host) }
+		if earlier.Origin.Undoes == "" || earlier.succeeded() || slices.ContainsFunc(earlier.Hosts, isLeftOut) {
+			break
+		}
+		return earlier.ID
+	}
+	return ""
 }
 
 // forks reports whether an attempt was resumed twice, which earlier versions allowed.

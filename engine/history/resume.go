@@ -122,31 +122,23 @@ func (r *Resumption) Owns(run string) bool {
 }
 
 // CheckDocuments returns an error if the documents differ from those of the run. It names
-// those that changed, by their hashes, and says what to do. flag is what other commands need to
-// find the run, such as " --run-dir runs".
-func (r *Run) CheckDocuments(documents map[string]string, flag string) error {
+// those that changed, by their hashes. The second argument is not used.
+func (r *Run) CheckDocuments(documents map[string]string, _ string) error {
 	original := slices.Sorted(maps.Values(r.Origin.Documents))
 	if slices.Equal(slices.Sorted(maps.Values(documents)), original) {
 		return nil
 	}
 	var changed []string
-	fix := "restore what has changed, and try again"
 	for _, name := range slices.Sorted(maps.Keys(documents)) {
 		if slices.Contains(original, documents[name]) {
 			continue
 		}
 		if file, shipped := strings.CutPrefix(name, "<"); shipped {
-			name = "the built-in playbook " + strings.TrimSuffix(file, ".yaml>")
-			fix = fmt.Sprintf("resume it with certbook %s, which started it", release.Name(r.Origin.Version))
+			name = fmt.Sprintf("the built-in playbook %s of certbook %s", strings.TrimSuffix(file, ".yaml>"), release.Name(r.Origin.Version))
 		}
 		changed = append(changed, name)
 	}
-	again := "start a new run"
-	if r.Finished.IsZero() { // it has not released its locks
-		again += " with --break-lock, which takes over its locks"
-	}
-	return fmt.Errorf("cannot resume run %s: %w\nnext: %s\nnext: or undo it: %s\nnext: or %s",
-		r.ID, changedDocuments(changed), fix, display.Command("certbook rollback "+r.ID+flag), again)
+	return fmt.Errorf("cannot resume run %s: %w", r.ID, changedDocuments(changed))
 }
 
 // changedDocuments is the cause in an error of [Run.CheckDocuments].
@@ -156,7 +148,7 @@ func (c changedDocuments) Error() string {
 	return "changed since it was started: " + strings.Join(c, ", ")
 }
 
-// ChangedDocuments lets other packages find this cause, which they may report without the advice to resume.
+// ChangedDocuments lets other packages find this cause.
 func (c changedDocuments) ChangedDocuments() {}
 
 // Playbook returns the run's playbook with repair plays in front. They clean up what the

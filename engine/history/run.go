@@ -31,7 +31,8 @@ type Run struct {
 	midway      map[string]bool   // hosts where it has stopped or failed before the end
 	hostsLeft   []string          // those on which it has not succeeded
 	hasReplaced bool
-	isHeldBack  bool // see [engine.Report.Holds]
+	isHeldBack  bool    // see [engine.Report.Holds]
+	joined      Cluster // see [Runs.Join]
 }
 
 // Run reads the run that Find returns for a name. A log that was tampered with is an error;

@@ -179,6 +179,9 @@ func (h *Host) startLockSession(ctx context.Context, holder engine.Holder, turn 
 		stderr: stderr,
 	}
 	args := []string{h.Path(engine.LockDir), seconds(lockWait), seconds(lockTimeout), string(beforeChange), string(afterChange), turn, h.neededPrograms()}
+	if holder.Playbook == "prune" { // It only removes files, and is needed most when the disk is full.
+		args = append(args, "go-on")
+	}
 	s.tasks.Go(func() {
 		defer close(s.ended)
 		code, err := h.runDialog(ctx, lockScript, args, s.input, p)

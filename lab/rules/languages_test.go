@@ -73,9 +73,7 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 			if exit, ok := n.(*ast.CompositeLit); ok && strings.HasSuffix(fmt.Sprint(exit.Type), "usageError") && len(exit.Elts) == 1 {
 				if call, ok := exit.Elts[0].(*ast.CallExpr); ok && len(call.Args) > 0 {
 					text, _ := constants.value(call.Args[0])
-					for line := range strings.SplitSeq(text, "\nnext: ") {
-						errors[line] = errors[line] || telling(verbs.ReplaceAllString(line, ""))
-					}
+					errors[text] = errors[text] || telling(verbs.ReplaceAllString(text, ""))
 				}
 			}
 			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 0 {
@@ -88,17 +86,18 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 					made := map[string]bool{}
 					constants.collect(call.Args[0], made)
 					for format := range made {
-						for line := range strings.SplitSeq(strings.TrimPrefix(format, "; "), "\nnext: ") {
-							errors[line] = errors[line] || line == format || telling(verbs.ReplaceAllString(line, ""))
-						}
+						line := strings.TrimPrefix(format, "; ")
+						errors[line] = errors[line] || line == format || telling(verbs.ReplaceAllString(line, ""))
 					}
 				}
 				if forUsers && reported && telling(verbs.ReplaceAllString(text, "")) {
 					errors[text] = true
 				}
-				first, _, _ := strings.Cut(text, "\nnext: ")
-				forgets := name == "fmt.Errorf" || name == "fmt.Sprintf" || name == "errors.New" && (first != text || !strings.Contains(text, "; "))
-				if forUsers && forgets && errors[first] && telling(verbs.ReplaceAllString(first, "")) {
+				if strings.Contains(text, "\nnext: ") && name != "fmt.Fprintf" {
+					t.Errorf("%s: give the error its next step with advice.WithNext", s.set.Position(call.Pos()))
+				}
+				forgets := name == "fmt.Errorf" || name == "fmt.Sprintf" || name == "errors.New" && !strings.Contains(text, "; ")
+				if forUsers && forgets && errors[text] && telling(verbs.ReplaceAllString(text, "")) {
 					t.Errorf("%s: use display.Errorf or display.Message, so that it can be translated", s.set.Position(call.Pos()))
 				}
 				switch name {
@@ -173,9 +172,7 @@ func TestKoreanHasTheSameArguments(t *testing.T) {
 		for i := range arguments(texts) {
 			values = append(values, numbered(i))
 		}
-		if !strings.Contains(english, "\nnext: ") {
-			assert.Equal(t, fmt.Sprintf(korean, values...), display.Korean.Text(display.Errorf(english, values...).Error()))
-		}
+		assert.Equal(t, fmt.Sprintf(korean, values...), display.Korean.Text(display.Errorf(english, values...).Error()))
 	}
 }
 

@@ -107,18 +107,23 @@ var hookPoints = []string{"before_host", "after_host", "always_after_host"}
 
 func newSite(t *testing.T, controller string) *site {
 	s := &site{cluster: newCluster(t), controller: controller}
-	hooks := []string{"insert:"}
-	for _, point := range hookPoints {
-		hooks = append(hooks, fmt.Sprintf(`- at: %s
-  steps: [{id: %[1]s_hook, action: run-command, with: {argv: [test, "!", -e, etc/%[1]s], harmless: true}}]`, point))
-	}
-	s.overlay = s.writeOverlay("hooks", strings.Join(hooks, "\n"))
+	s.overlay = s.writeHooks()
 	s.hosts = " -i " + s.box.Inventory()
 	s.flags = s.hosts + " -f " + s.overlay
 	channels := fmt.Sprintf("{version: 1, channels: [{command: [/usr/bin/tee, %s/message]}]}", s.home)
 	require.NoError(t, os.WriteFile(s.home+"/notify.yaml", []byte(channels), 0o600))
 	require.Zero(t, s.paste("certbook run check --yes"+s.hosts).exit) // These dates are soon out of date.
 	return s
+}
+
+// writeHooks returns an overlay with a hook at each point. It fails on a master that has the file etc/POINT.
+func (s *site) writeHooks() string {
+	hooks := []string{"insert:"}
+	for _, point := range hookPoints {
+		hooks = append(hooks, fmt.Sprintf(`- at: %s
+  steps: [{id: %[1]s_hook, action: run-command, with: {argv: [test, "!", -e, etc/%[1]s], harmless: true}}]`, point))
+	}
+	return s.writeOverlay("hooks", strings.Join(hooks, "\n"))
 }
 
 func (s *site) due(command string) (string, func() bool) {

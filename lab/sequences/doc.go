@@ -50,6 +50,21 @@
 //
 //	go test -tags full -timeout 0 -run TestBadDays ./lab/sequences -bad-days 42 -first 8
 //
+// # Every offer
+//
+// TestEveryOffer also has two clusters on one controller, with inventories in files or on standard input. The cleanup
+// has failed on one. On the other it draws situations: a variable for one run and its rollback, a full disk, --limit, a
+// failed cleanup, a master that is down, and a moved inventory. It then pastes every command that a run, a check or the
+// status has offered, each from the same state. If the words before a command say so, it removes the cause first.
+//
+//   - No command is refused, or recommends itself.
+//   - No command brings back a SAN that was rolled back, and no timer gets a limit or a variable for one run.
+//   - The first cluster keeps its files and its unfinished run.
+//
+// This command tries more seeds:
+//
+//	go test -tags full -timeout 0 -run TestEveryOffer ./lab/sequences -offers 24
+//
 // # Running a search
 //
 // A search ends with a line that has its count; see package counts.

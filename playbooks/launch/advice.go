@@ -35,7 +35,7 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 		Typed:      o.typedInvocation(origin.Invocation.Playbook),
 		Runs:       c.runs(),
 		Cluster:    o.Name,
-		Access:     o.accessFlags(),
+		Access:     o.AccessFlags(),
 		HasWorkers: len(workers) > 0,
 		Members:    membersAfter(origin.Invocation, inventory),
 		Compiles:   c.compiles,
@@ -62,8 +62,8 @@ func membersAfter(in *engine.Invocation, inventory *schema.Inventory) []string {
 	return slices.Concat(masters, workers)
 }
 
-// accessFlags returns the flags that a command needs to reach the hosts.
-func (o *Options) accessFlags() []string {
+// AccessFlags returns the flags that a command needs to reach the hosts.
+func (o *Options) AccessFlags() []string {
 	flags := slices.Clone(o.SudoFlags)
 	for _, file := range o.Identities {
 		flags = append(flags, "--age-identity", file)
@@ -105,7 +105,7 @@ func (j *Job) addAdvice(r *Result, m mode) {
 	end := j.ending(r)
 	j.adviser().ShareCheck(end)
 	isOfRollout := j.cluster.opt.Fleet != "" && !j.earlier.isResumedByHand
-	isOnlyPlan := r.Report.Run.Plan && !m.unattended
+	isOnlyPlan := r.Report.Run.Plan && !m.unattended && !nextstep.HasUnreachableHost(r.Report)
 	r.Next = j.adviser().Next(end, !isOfRollout && !isOnlyPlan)
 }
 
@@ -113,9 +113,11 @@ func (j *Job) addAdvice(r *Result, m mode) {
 func (j *Job) Scope() advice.Scope { return j.adviser().Scope() }
 
 // RepeatFlags returns the flags with which a later run of the same playbook works on the same hosts in the same way.
-// Variables that are meant for one run, such as force, are left out.
+// What was meant for one piece of work, such as force and --limit, is left out.
 func (j *Job) RepeatFlags() []string {
-	return j.Scope().Complete(advice.Run(j.origin.Invocation.Playbook)).Flags.List()
+	scope := j.Scope()
+	scope.Without = ""
+	return scope.Complete(advice.Run(j.origin.Invocation.Playbook)).Flags.List()
 }
 
 // Diagnose adds to the result of a check what this machine knows: the user's own kubeconfig, and the operation that

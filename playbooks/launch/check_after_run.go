@@ -87,10 +87,8 @@ func (j *Job) lacksKnownMaster(r *Result) bool {
 		isMaster := known.Expiry != nil && known.Expiry.CAs != ""
 		return isMaster && !slices.ContainsFunc(read, isSame) && !slices.Contains(j.docs.ExcludedByName(), known.Host)
 	}
-	stored, _ := status.In(j.cluster.opt.RunDir).All() // 'certbook status' names the files that cannot be read.
-	return slices.ContainsFunc(stored, func(c status.Cluster) bool {
-		return c.Inventory == in.Inventory && c.Root == in.Root && slices.ContainsFunc(c.Hosts, isUnread)
-	})
+	known, _ := j.adviser().Recognize(r.Report, j.cluster.allRuns())
+	return slices.ContainsFunc(known.Hosts, isUnread)
 }
 
 type dialFunc func(context.Context, string) (engine.Machine, error)

@@ -18,7 +18,9 @@ func (j *Job) missedCleanups() []history.MissedCleanup {
 	if j.skipsStatus {
 		return nil
 	}
-	missed := j.cluster.allRuns().MissedCleanups(j.adviser().IsOfCluster)
+	runs := j.cluster.allRuns()
+	_, keys := j.adviser().Recognize(nil, runs)
+	missed := runs.MissedCleanups(keys.Has)
 	return slices.DeleteFunc(missed, func(m history.MissedCleanup) bool {
 		rollsItBack := m.Operation.Owns(j.origin.Undoes) && j.earlier.undo.Plan != nil
 		return rollsItBack || m.Operation.Owns(j.origin.Resumes) || slices.ContainsFunc(j.earlier.madeUpFor, isSameCleanup(m))

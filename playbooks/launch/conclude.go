@@ -14,6 +14,7 @@ import (
 	"certbook/playbooks/internal/monitoring"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -92,14 +93,17 @@ func (j *Job) findOverdue(rep *engine.Report, m mode) {
 
 // publish records and sends what the run or check with an ID has found, and which operations are unfinished after it.
 func (c *Cluster) publish(ctx context.Context, found *status.Cluster, id string) monitoring.Sent {
-	found.SetUnfinished(c.runsAfter(id, found.Outcome, found.Waits).Open(), RunDirFlag(c.opt.RunDir))
+	runs := c.runsAfter(id, found.Outcome, found.Waits)
+	status.In(c.opt.RunDir).Recognize(found, runs)
+	found.SetUnfinished(runs.Open(), RunDirFlag(c.opt.RunDir))
 	return c.publisher().Publish(ctx, found, id)
 }
 
 // NotStarted records in the status and the metrics that a run has ended without a result, as when a document has a
 // mistake, and tells the channels.
 func (c *Cluster) NotStarted(ctx context.Context, reason error) {
-	text, _ := schema.Scrub("", reason.Error())
+	problem, _ := advice.SplitNext(reason) // The status chooses the next step itself.
+	text, _ := schema.Scrub("", problem)
 	found := status.Failed(c.identity(ctx), text, time.Now())
 	c.publish(ctx, &found, history.NewID(found.Checked))
 }

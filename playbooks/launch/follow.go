@@ -35,7 +35,7 @@ func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job
 		o.SiteOverlays = slices.Concat(o.SiteOverlays, j.leftOut(a, settings))
 	}
 	o.Overlays, o.Vars = settings.Overlays, settings.Vars
-	o.Set = slices.Concat(settings.Set, permissionsAmong(o.Set), a.Set.List())
+	o.Set = slices.Concat(settings.Set, j.setForWork(a), a.Set.List())
 	o.Masters = cmp.Or(a.Masters, o.Masters)
 	o.BreakLock = o.BreakLock || a.BreakLock
 	switch {
@@ -49,6 +49,12 @@ func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job
 		advised.restraints = j.restraints
 	}
 	return advised, err
+}
+
+// setForWork returns the variables that an advised run only takes from this job if it is a part of the same work.
+func (j *Job) setForWork(run advice.Advice) []string {
+	fitting := j.Scope().Settings(cmp.Or(run.Playbook, advice.Renew)).Set
+	return slices.Concat(advice.Lasting(fitting, advice.ForWork), advice.Lasting(j.cluster.opt.Set, advice.Permission))
 }
 
 // leftOut returns the overlays of this job that an advised run cannot take with -f. It takes them as if the inventory

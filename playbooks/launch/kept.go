@@ -52,5 +52,5 @@ func (j *Job) useDocumentsOf(run *history.Run) error {
 			hashes[name] = then
 		}
 	}
-	return run.CheckDocuments(hashes, RunDirFlag(o.RunDir))
+	return run.CheckDocuments(hashes, "")
 }

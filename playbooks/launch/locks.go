@@ -26,7 +26,6 @@ func (j *Job) locking() engine.Locking {
 		Break:     c.opt.BreakLock,
 		Flag:      RunDirFlag(c.opt.RunDir),
 		Resumable: c.runs().Resumable,
-		Final:     j.isFinal,
 		Related:   func(run string) bool { return j.earlier.includes(run) || j.isOver(run) },
 	}
 }
@@ -43,15 +42,6 @@ func (j *Job) isOver(id string) bool {
 	op := runs.Operation(runs[i])
 	hasSucceeded := func(attempt *history.Run) bool { return dir.Succeeded(attempt.ID) }
 	return slices.ContainsFunc(op.Attempts, hasSucceeded) || op.UndoneBy() != nil
-}
-
-// isFinal reports whether a run of this machine can no longer be rolled back. The ID comes from a host.
-func (j *Job) isFinal(id string) bool {
-	if !history.IsID(id) {
-		return false
-	}
-	run, err := j.cluster.runs().Run(id)
-	return err == nil && !status.CanBeUndone(run)
 }
 
 // readLocks returns the locks of those hosts that have one, and why others could not be asked.
@@ -104,8 +94,7 @@ func (j *Job) findAbandoned(ctx context.Context, c *status.Cluster, hosts []stri
 		case errs[name] != nil:
 			fmt.Fprintf(j.cluster.opt.Notices, "%s: cannot read its lock: %s\n", display.Line(name), display.Line(errs[name].Error()))
 		case j.abandoned(lock):
-			left := engine.AbandonedError{Lock: lock, Resumable: j.cluster.runs().Resumable(lock.Run), Flag: RunDirFlag(j.cluster.opt.RunDir)}
-			left.Final = j.isFinal(lock.Run)
+			left := engine.AbandonedError{Lock: lock, Resumable: j.cluster.runs().Resumable(lock.Run)}
 			known[name] = status.Lock{Host: name, Run: lock.Run, What: left.Error()}
 		default:
 			delete(known, name)

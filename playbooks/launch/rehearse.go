@@ -16,6 +16,7 @@ import (
 	"certbook/engine/host"
 	"certbook/engine/report"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -48,7 +49,7 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 	errs = append(errs, j.unfitHosts(ctx, r.Report)...)
 	for _, problem := range report.Problems(r.Report) {
 		if problem.Urgent {
-			errs = append(errs, fmt.Errorf("%s: %s\nnext: %s", display.Names(problem.Hosts, 8), problem.What, problem.Advised()))
+			errs = append(errs, advice.WithNext(fmt.Errorf("%s: %s", display.Names(problem.Hosts, 8), problem.What), problem.Advised()))
 		}
 	}
 	if reason := gate.Unlocked(r.Report); reason != "" {

@@ -8,7 +8,6 @@ import (
 
 	"certbook/actions/access"
 	"certbook/engine"
-	"certbook/playbooks/internal/documents"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -102,14 +101,11 @@ func (r *repair) load(ctx context.Context, c *Cluster) (err error) {
 	if _, err := r.site.Compile(); err != nil {
 		return err
 	}
-	inherited := r.site.Scope().SettingsFor(advice.Run(advice.Renew)).Set
-	for _, assignment := range c.opt.Set {
+	for _, assignment := range advice.Lasting(c.opt.Set, advice.ForRun) {
 		name, _, _ := strings.Cut(assignment, "=")
-		if !slices.Contains(inherited, assignment) && !documents.IsPermission(name) {
-			return usageError{display.Errorf("--set %s: a repair finds out itself what each run has to do; to decide that yourself, use 'certbook run'", name)}
-		}
+		err = errors.Join(err, usageError{display.Errorf("--set %s: a repair finds out itself what each run has to do; to decide that yourself, use 'certbook run'", name)})
 	}
-	return nil
+	return err
 }
 
 // followRoute is the loop of a repair. It goes on until the repair has an outcome.

@@ -9,7 +9,6 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
-	"certbook/playbooks/internal/documents"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -159,16 +158,7 @@ func (r *repair) withOwnFlags(a advice.Advice) advice.Advice {
 		a.Limit = strings.Trim(o.Limit+","+a.Limit, ",")
 	}
 	a.BreakLock = a.BreakLock || o.BreakLock
-	return a.WithSettings(advice.Settings{Set: permissionsAmong(o.Set)})
-}
-
-// permissionsAmong returns those assignments that allow a run what it would otherwise refuse, such as passing a closed window.
-func permissionsAmong(assignments []string) []string {
-	isOtherVariable := func(assignment string) bool {
-		name, _, _ := strings.Cut(assignment, "=")
-		return !documents.IsPermission(name)
-	}
-	return slices.DeleteFunc(slices.Clone(assignments), isOtherVariable)
+	return a.WithSettings(advice.Settings{Set: r.site.setForWork(a)})
 }
 
 // leadingSteps returns the steps of a route that come before the first one for a person.

@@ -2,15 +2,14 @@ package launch
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"certbook/actions/certs/overview"
 	"certbook/engine"
+	"certbook/engine/history"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema/display"
 )
@@ -51,8 +50,7 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 
 // withMovedInventory returns the flags of an earlier run. If its inventory no longer exists, they have the present one.
 func withMovedInventory(earlier, present *engine.Invocation) *engine.Invocation {
-	_, err := os.Stat(earlier.Inventory)
-	if !errors.Is(err, os.ErrNotExist) || !filepath.IsAbs(earlier.Inventory) || !filepath.IsAbs(present.Inventory) {
+	if !history.KeyOf(earlier).IsGone() || !filepath.IsAbs(present.Inventory) {
 		return earlier
 	}
 	moved := *earlier

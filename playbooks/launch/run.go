@@ -1,7 +1,6 @@
 package launch
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"certbook/engine/audit"
 	"certbook/engine/history"
 	"certbook/playbooks/internal/nextstep"
+	"certbook/schema/advice"
 )
 
 // Control is how a caller follows and stops one run or plan. All fields may be zero.
@@ -66,23 +66,18 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	log, err := j.createLog(plan.Run.ID)
-	if err != nil {
+	log := &runLog{create: func() (*audit.Log, error) { return j.createLog(plan.Run.ID) }}
+	if err := log.open(j.BasedOn() == "prune" && isFull(j.cluster.opt.RunDir)); err != nil {
 		return nil, err
 	}
 
-	var writeErr error // After its first failure, a log returns that error for every event.
-	runner := j.runner(plan, m, ctl, func(e engine.Event) error {
-		writeErr = log.Write(e)
-		return writeErr
-	})
+	runner := j.runner(plan, m, ctl, log.write)
 	runner.Earlier = earlierAttempts
 	runner.Warnings = *m.warnings
 	r := j.execute(ctx, runner, plan, missed, m, ctl)
 
 	r.Log = j.cluster.runs().Log(plan.Run.ID)
-	r.LogErr = cmp.Or(writeErr, log.Close())
-	r.checkpoint, r.signature = log.LastCheckpoint()
+	log.close(r)
 	return r, nil
 }
 
@@ -90,7 +85,8 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 func (j *Job) createLog(run string) (*audit.Log, error) {
 	log, err := j.cluster.runs().Create(run)
 	if errors.As(err, new(*history.UntrustedError)) {
-		return nil, fmt.Errorf("--run-dir: %w, so resume and rollback would not trust the log of this run\nnext: use a --run-dir that only you can write to, including its parent directories", err)
+		return nil, advice.WithNext(fmt.Errorf("--run-dir: %w, so resume and rollback would not trust the log of this run", err),
+			advice.Manual("use a --run-dir that only you can write to, including its parent directories"))
 	}
 	if err != nil {
 		return nil, logError{fmt.Errorf("--run-dir: %w", err)}

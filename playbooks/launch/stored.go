@@ -25,7 +25,8 @@ func (j *Job) storedResult(id string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if logged := run.Origin.Invocation; logged != nil && !isSameJob(logged, j.origin.Invocation) {
+	in, logged := j.origin.Invocation, run.Origin.Invocation
+	if logged != nil && (history.KeyOf(logged) != history.KeyOf(in) || logged.Playbook != in.Playbook) {
 		return nil, fmt.Errorf("%w: run %s was for another playbook or cluster", ErrInvalid, id)
 	}
 	replay, err := j.cluster.replay(id)
@@ -38,10 +39,4 @@ func (j *Job) storedResult(id string) (*Result, error) {
 		r.Outcome, r.Err = Busy, fmt.Errorf("run %s is still running", id)
 	}
 	return r, nil
-}
-
-// isSameJob reports whether two runs are of the same playbook on the same cluster.
-func isSameJob(a, b *engine.Invocation) bool {
-	isSameCluster := a.Inventory == b.Inventory && a.Root == b.Root && a.Cluster == b.Cluster
-	return isSameCluster && a.Playbook == b.Playbook
 }

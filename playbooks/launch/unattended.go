@@ -2,7 +2,6 @@ package launch
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,7 +12,7 @@ import (
 	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/playbooks/internal/monitoring"
-	"certbook/playbooks/internal/nextstep"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -149,11 +148,9 @@ func (j *Job) concludeCheck(ctx context.Context, r *Result) {
 		r.Attention = true
 	}
 	found := j.adviser().Status(j.ending(r))
-	// The status has that advice itself.
-	if cause, isRefused := errors.AsType[nextstep.CleanupError](r.Err); isRefused {
-		found.Fail(cause.Error())
-	} else if r.Err != nil {
-		found.Fail(r.Err.Error())
+	if r.Err != nil {
+		problem, _ := advice.SplitNext(r.Err) // The status chooses the next step itself.
+		found.Fail(problem)
 	}
 	reached := hostsWhere(r.Report, func(h *engine.HostReport) bool { return !h.Unreachable })
 	j.findAbandoned(ctx, &found, reached)

@@ -52,6 +52,7 @@ func (s Scope) flagsForNamed(words []string) []string {
 	case VerbCheck, VerbRepair, VerbResume, VerbRollback, VerbKubeconfig, "prune":
 		return s.flagsFor(a)
 	case "install-timer":
+		s.Without = ""
 		return s.flagsFor(Run(Renew))
 	case "ping", "locks":
 		return slices.Concat(s.Hosts, s.Access)

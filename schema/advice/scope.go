@@ -3,7 +3,6 @@ package advice
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"certbook/schema"
 	"certbook/schema/display"
@@ -35,10 +34,6 @@ type Settings struct {
 	Set      []string // NAME=VALUE
 	Exchange string   // "" is the default
 }
-
-// oneOff are the variables that say what one run shall do, and not how the cluster is treated. An advised command
-// never inherits them: it would renew everything again, pass a closed window, or not do what it is advised for.
-var oneOff = []string{"stage", "cas", "force", "names", "from", "minority", "adopt", "revoked", "copy_keys", "ignore_window", "change_issuer", "at", "restart_anyway"}
 
 // Complete returns the advice with the flags of the scope, in place of those that it had.
 func (s Scope) Complete(a Advice) Advice {
@@ -93,11 +88,8 @@ func (s Scope) SettingsFor(a Advice) Settings {
 		return Settings{}
 	}
 	settings := s.Settings(cmp.Or(a.Playbook, Renew)) // A repair takes the settings of a renewal.
-	settings.Set = slices.DeleteFunc(slices.Clone(settings.Set), func(assignment string) bool {
-		name, _, _ := strings.Cut(assignment, "=")
-		liftsRestriction := assignment == "names=[all]" // It overrides an overlay, which every advised run would take again.
-		return slices.Contains(oneOff, name) && !liftsRestriction || a.Variable(name) != ""
-	})
+	isSetByAdvice := func(assignment string) bool { return a.Variable(nameIn(assignment)) != "" }
+	settings.Set = slices.DeleteFunc(Lasting(settings.Set, ForCluster), isSetByAdvice)
 	return settings
 }
 

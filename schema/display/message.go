@@ -14,9 +14,6 @@ const (
 	// subjectSeparator follows the name of what a message is about, as in "m1: the disk is full".
 	subjectSeparator = ": "
 
-	// adviceSeparator begins a line of an error that says what to do next.
-	adviceSeparator = "\nnext: "
-
 	// verbatimFormat is the format of the phrases that [Verbatim] records.
 	verbatimFormat = "%s"
 )
@@ -63,15 +60,8 @@ func (b *phrasebook) record(text, format string, args []any) {
 	// the result at the separator, and looks up "use --force".
 	format = strings.TrimPrefix(format, messageSeparator)
 
-	// An error is translated line by line, and its printer translates the label "next: ". So the format
-	// "%s is locked\nnext: %s" becomes two phrases, and each gets the arguments of its own verbs.
-	for lineFormat := range strings.SplitSeq(format, adviceSeparator) {
-		verbs := min(strings.Count(lineFormat, "%"), len(arguments))
-		isOnlyArgument := lineFormat == "%w" || lineFormat == "%s" && lineFormat != format // That has a phrase of its own.
-		if !isOnlyArgument {
-			b.add(append(Phrase{lineFormat}, arguments[:verbs]...))
-		}
-		arguments = arguments[verbs:]
+	if isOnlyArgument := format == "%w"; !isOnlyArgument { // That has a phrase of its own.
+		b.add(append(Phrase{format}, arguments...))
 	}
 }
 

@@ -17,8 +17,8 @@ func TestMessageText(t *testing.T) {
 	many := strings.Repeat("add the user; ", 1000)
 	require.Equal(t, many, Korean.Text(many), "a host cannot keep us busy")
 
-	err := Errorf("%w; run it as root\nnext: %s has expired", io.EOF, "it")
-	require.ErrorIs(t, err, io.EOF)
+	require.ErrorIs(t, Errorf("%w; run it as root", io.EOF), io.EOF)
+	require.Error(t, Errorf("%s has expired", "it"))
 	require.Equal(t, "it: 만료되었습니다", Korean.Text("it has expired"))
 }
 

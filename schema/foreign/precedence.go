@@ -2,6 +2,7 @@ package foreign
 
 import (
 	"maps"
+	"slices"
 	"strings"
 )
 
@@ -26,7 +27,12 @@ type membership struct {
 
 // isSetting reports whether a variable can matter without another one referring to it.
 func isSetting(name string) bool {
-	return strings.HasPrefix(strings.ToLower(name), "ansible_") || strings.HasPrefix(name, "certbook_")
+	return strings.HasPrefix(strings.ToLower(name), "ansible_") || strings.HasPrefix(name, "certbook_") || lacksPrefix(name)
+}
+
+// lacksPrefix reports whether a name is that of a variable of Certbook, and is unlikely to mean anything else.
+func lacksPrefix(name string) bool {
+	return slices.Contains([]string{"add_sans", "auto_recover", "include_workers", "kubeconfig_users", "remove_sans", "renew_before", "renew_kubelet_server"}, name)
 }
 
 // settingsOf returns the variables of a host, with Ansible's precedence.

@@ -68,3 +68,35 @@ plays:
 	require.FileExists(t, filepath.Join(dir, "second"))
 	require.FileExists(t, filepath.Join(dir, "third"))
 }
+
+// TestPruneOnFullDisks prunes a host that has no byte left, with the run directory elsewhere and on that disk.
+func TestPruneOnFullDisks(t *testing.T) {
+	for _, isOnSameDisk := range []bool{false, true} {
+		root, runs := t.TempDir(), t.TempDir()
+		clitest.MountTmpfs(t, root, "size=1m,mode=700")
+		if isOnSameDisk {
+			runs = filepath.Join(root, "runs")
+		}
+		backups := filepath.Join(root, "var/backups/certbook")
+		playbook := filepath.Join(t.TempDir(), "backup.yaml")
+		require.NoError(t, os.WriteFile(playbook, []byte(`{version: 1, name: backup, plays: [{name: one, hosts: all, steps: [
+  {id: backup, action: backup-dir, with: {src: /data, dest: '/var/backups/certbook/${run.id}'}}]}]}`), 0o600))
+		require.NoError(t, os.Mkdir(filepath.Join(root, "data"), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(root, "data/file"), make([]byte, 200<<10), 0o600))
+		flags := []string{"--root", root, "--yes", "--run-dir", runs}
+		for range 2 {
+			code, _, stderr := clitest.Certbook(t, append([]string{"run", playbook}, flags...)...)
+			require.Zero(t, code, stderr)
+		}
+		require.Error(t, os.WriteFile(filepath.Join(root, "filler"), make([]byte, 1<<20), 0o600))
+
+		code, _, stderr := clitest.Certbook(t, append([]string{"prune", "--set", "keep_backups=1"}, flags...)...)
+		require.Zero(t, code, stderr)
+		left, err := os.ReadDir(backups)
+		require.NoError(t, err)
+		require.Len(t, left, 1)
+		code, stdout, _ := clitest.Certbook(t, "audit", "show", "--run-dir", runs)
+		require.Zero(t, code)
+		require.Contains(t, stdout, "prune")
+	}
+}

@@ -100,3 +100,65 @@ func TestResumedForcedRunIsPostponed(t *testing.T) {
 	_, said = s.run("resume --yes")
 	require.Contains(t, said, "postponed on m3")
 }
+
+// TestStatusRepeatsPostponedForcedRun pastes the command of the status once the gate is open.
+func TestStatusRepeatsPostponedForcedRun(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	box := clitest.NewSandbox(t, 200*24*time.Hour, func(string) {})
+	before := box.KubernetesFiles()
+	s.write("gate.yaml", `{version: 1, insert: [{at: before_run, steps: [
+  {id: ticket, action: run-command, with: {argv: ['true'], harmless: true}},
+  {id: hold, action: postpone, with: {reason: not today}}]}]}`)
+	sent, channel := clitest.NotifyChannel(t)
+	s.run("run --yes -f gate.yaml --set force=true --set names=[front-proxy-client] --notify " + channel + " -i " + box.Inventory)
+	message, _ := os.ReadFile(sent) // There may be none.
+	require.NotContains(t, string(message), `"renewed"]`)
+
+	_, status := s.run("status")
+	_, command, isAdvised := strings.Cut(status, "repeat the run: certbook ")
+	require.True(t, isAdvised, status)
+	command, _, _ = strings.Cut(strings.ReplaceAll(command, "'", ""), "\n")
+	s.write("gate.yaml", "{version: 1}")
+	code, _ := s.run(command + " --yes")
+	require.Zero(t, code)
+	require.NotEqual(t, before, box.KubernetesFiles())
+	code, _ = s.run("status")
+	require.Zero(t, code)
+}
+
+// TestContinuedRolloutReadsWaitingClusters changes production alone, while the canary holds the rollout back.
+func TestContinuedRolloutReadsWaitingClusters(t *testing.T) {
+	t.Parallel()
+	r := row{newSite(t), "postpone", "before_run"}
+	r.useSandbox()
+	r.write("note.yaml", playbook)
+	r.write("fleet.yaml", fleet)
+	r.edit(false)
+	const rollout = "fleet run fleet.yaml ./note.yaml --yes"
+	_, said := r.run(rollout)
+	require.Regexp(t, `production +rest +due`, said)
+
+	r.run("run ./note.yaml -i production.yaml --yes")
+	_, said = r.run(rollout)
+	require.Contains(t, said, "continuing rollout")
+	require.Regexp(t, `production +rest +not-due`, said)
+}
+
+// TestVariableOfOneCluster opens the gate of the canary with a variable that production does not have.
+func TestVariableOfOneCluster(t *testing.T) {
+	t.Parallel()
+	r := row{newSite(t), "approval", "before_run"}
+	r.useSandbox()
+	r.write("note.yaml", playbook)
+	r.write("fleet.yaml", fleet)
+	r.write("gate.yaml", `{version: 1, vars: {change: ''}, insert: [{at: before_run, steps: [`+
+		strings.ReplaceAll(kinds["approval"], "OPEN", `vars.change == "CHG1"`)+"]}]}")
+	code, said := r.run("fleet run fleet.yaml ./note.yaml --yes --set chnage=CHG1")
+	require.Equal(t, 2, code)
+	require.Contains(t, said, `no variable "chnage"`)
+
+	code, _ = r.run("fleet run fleet.yaml ./note.yaml --yes --set change=CHG1")
+	require.Zero(t, code)
+	require.Equal(t, []string{"m1", "m2", "p1"}, r.changed("note"))
+}

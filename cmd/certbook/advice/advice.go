@@ -3,7 +3,6 @@ package advice
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
@@ -119,8 +118,8 @@ func Untrusted(err error) error {
 	}
 	line := func(argv ...string) string { return engine.Command{Argv: argv}.Line() }
 	runDir, run := filepath.Split(filepath.Dir(untrusted.Log))
-	return fmt.Errorf("%w\nnext: read the log: %s\n"+
-		"next: if it is correct, copy the runs to a directory that only you can write to: %s ~/certbook-runs\n"+
-		"next: try again with run %s and --run-dir ~/certbook-runs",
-		err, display.Command(line("certbook", "audit", "show", untrusted.Log)), line("cp", "-rT", filepath.Clean(runDir)), run)
+	return advice.WithNext(err,
+		advice.Manual("read the log: "+display.Command(line("certbook", "audit", "show", untrusted.Log))),
+		advice.Manual("if it is correct, copy the runs to a directory that only you can write to: "+line("cp", "-rT", filepath.Clean(runDir))+" ~/certbook-runs"),
+		advice.Manual("try again with run "+run+" and --run-dir ~/certbook-runs"))
 }

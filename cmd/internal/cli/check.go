@@ -14,10 +14,10 @@ import (
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/evidence"
-	"certbook/cmd/certbook/advice"
 	"certbook/engine"
 	"certbook/playbooks/launch"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -260,24 +260,22 @@ func checkOutcome(l job, rep result, found overview.Overview) error {
 		}
 		return &exitError{code: code}
 	}
-	err := l.outcome(rep)
-	if exit, ok := errors.AsType[*exitError](err); ok {
-		exit.text = unreadHosts(found.Hosts)
-	}
-	return err
-}
-
-// unreadHosts names the hosts that could not be checked. Their errors are printed before.
-func unreadHosts(list []overview.HostCheck) string {
-	var names []string
-	for _, h := range list {
+	var unread []string // Their errors are printed before.
+	for _, h := range found.Hosts {
 		if h.Error != "" {
-			names = append(names, display.Line(h.Host))
+			unread = append(unread, display.Line(h.Host))
 		}
 	}
-	text := display.Message("could not check %s", display.Names(names, 8))
-	if len(names) < len(list) && len(names) <= 8 {
-		text += "; " + display.Message("to check only the other hosts, use %s", advice.Without(names))
+	err := l.outcome(rep)
+	if exit, ok := errors.AsType[*exitError](err); ok {
+		exit.text = display.Message("could not check %s", display.Names(unread, 8))
 	}
-	return text
+	if len(unread) == len(found.Hosts) || len(unread) > 8 {
+		return err
+	}
+	others := advice.Check()
+	others.Limit = strings.TrimPrefix(l.settings.Limit+","+advice.Without(unread...), ",")
+	scope := l.Scope().ForUser()
+	scope.Without = ""
+	return advice.WithNext(err, scope.Complete(others).After(display.Message("to check only the other hosts")))
 }

@@ -13,6 +13,7 @@ import (
 	"certbook/engine/report"
 	"certbook/playbooks/launch"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
@@ -80,12 +81,16 @@ func exitCode(std streams, err error) int {
 		code = 2
 	}
 	style := std.style(std.err, false)
-	text, prefix := translateLines(err.Error(), style), "certbook: "
+	problems, steps := advice.SplitNext(err)
+	text, prefix := translateLines(problems, style), "certbook: "
 	if _, ok := errors.AsType[*schema.Diagnostic](err); ok {
 		prefix = "" // each line starts with file:line:column, which editors can jump to
 	}
 	if text != "" {
 		fmt.Fprintln(std.err, wrapProse(display.Text(prefix+text), style.Width))
+	}
+	for _, step := range steps {
+		fmt.Fprintln(std.err, nextLine(step, style))
 	}
 	return code
 }
@@ -94,24 +99,16 @@ func exitCode(std streams, err error) int {
 func translateLines(text string, style report.Style) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		if next, found := strings.CutPrefix(line, "next: "); found {
-			lines[i] = style.Say("next:") + " " + style.Text(next)
-		} else {
-			lines[i] = style.Text(line)
-		}
+		lines[i] = style.Text(line)
 	}
 	return strings.Join(lines, "\n")
 }
 
-// wrapProse wraps the lines of a message. In those that say what to do next, a command stays whole, because people
-// copy it. The line of a document above a caret is shortened instead.
+// wrapProse wraps the lines of a message. The line of a document above a caret is shortened instead.
 func wrapProse(text string, width int) string {
 	lines := strings.Split(text, "\n")
 	for i := 0; i < len(lines); i++ {
 		line := lines[i]
-		if isNextStep(line) {
-			return strings.Join(append(lines[:i], wrapNextSteps(lines[i:], width)...), "\n")
-		}
 		if i+1 < len(lines) {
 			if fitted, ok := fitSourceLine(line, lines[i+1], width); ok {
 				copy(lines[i:], fitted)
@@ -127,23 +124,14 @@ func wrapProse(text string, width int) string {
 	return strings.Join(lines, "\n")
 }
 
-func isNextStep(line string) bool {
-	return strings.HasPrefix(line, "next: ") || strings.HasPrefix(line, display.Korean.Say("next:"))
-}
-
-// wrapNextSteps gives the command of certbook at the end of a long step a line of its own. Any other step may have
-// a command anywhere, so only a list of commands at its end is broken.
-func wrapNextSteps(lines []string, width int) []string {
-	for i, line := range lines {
-		label, step, _ := strings.Cut(line, " ")
-		indent := display.Width(label) + 1
-		if isNextStep(line) && endsWithCommand().MatchString(step) {
-			lines[i] = label + " " + display.Fix(step, width, indent)
-		} else if isNextStep(line) {
-			lines[i] = display.Wrap(line, 0, indent)
-		}
+// nextLine returns a step as it is printed. People copy its command, so that stays whole. At the end of a long step it
+// gets a line of its own. Any other step may have a command anywhere, so only a list of commands at its end is broken.
+func nextLine(step advice.Advice, style report.Style) string {
+	label, text := style.Say("next:")+" ", display.Line(style.Text(step.String()))
+	if endsWithCommand().MatchString(text) {
+		return label + display.Fix(text, style.Width, display.Width(label))
 	}
-	return lines
+	return display.Wrap(label+text, 0, display.Width(label))
 }
 
 var endsWithCommand = lazy.Regexp(`^[^:]*: (sudo )?(\S*bin/|\./)?certbook `)
@@ -173,7 +161,7 @@ func (l job) outcome(r result) error {
 	case r.Outcome == launch.Interrupted && r.Report.Run.Plan:
 		return &exitError{code: signalCode(r.signal), text: display.Message("interrupted; nothing was changed")}
 	case r.Outcome == launch.Interrupted:
-		return &exitError{code: signalCode(r.signal), text: r.withNext(display.Message("interrupted"))}
+		return withNext(&exitError{code: signalCode(r.signal), text: display.Message("interrupted")}, r.Next...)
 	case r.Outcome.OK() && r.Attention && !r.Report.Run.Plan:
 		return &exitError{code: r.attentionCode()}
 	case r.Outcome.OK():
@@ -183,12 +171,13 @@ func (l job) outcome(r result) error {
 	if r.Report.IsDeclined() && r.Report.Outcome != engine.OutcomePartial { // This is like a no to the plan.
 		exit.code = 1
 	}
+	var steps []advice.Advice
 	if r.Report.Err != nil && errors.Is(r.Err, r.Report.Err) { // Hosts often fail, or wait, for the same reason.
-		exit.text = r.withNext(report.Failures(r.Report))
+		exit.text = report.Failures(r.Report)
 	} else if r.Err != nil {
-		exit.text = r.withNext(r.Err.Error())
+		exit.text, steps = advice.SplitNext(r.Err)
 	}
-	return exit
+	return withNext(advice.WithNext(exit, steps...), r.Next...)
 }
 
 // attentionCode returns the exit code of a run that has not failed, but needs a person. Schedulers count 3 as success.
@@ -199,10 +188,10 @@ func (r result) attentionCode() int {
 	return 3
 }
 
-// withNext adds the next steps to a text about a result.
-func (r result) withNext(text string) string {
-	for _, next := range r.Next {
-		text += "\nnext: " + display.Line(next)
+// withNext adds steps to an error that are already put into words, with commands that can be pasted.
+func withNext(err error, steps ...string) error {
+	for _, step := range steps {
+		err = advice.WithNext(err, advice.Manual(step))
 	}
-	return strings.TrimPrefix(text, "\n")
+	return err
 }

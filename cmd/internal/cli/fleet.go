@@ -132,8 +132,8 @@ func (j *fleetJob) examine(ctx context.Context, playbook string, trust func(stri
 		return usageError{err}
 	}
 	if work.UndoesOneRun(book) {
-		return usageError{display.Errorf("the playbook %s undoes a single run, and cannot be rolled out\nnext: to undo the last rollout: %s",
-			playbook, j.rollbackCommand(j.Fleet.File))}
+		return usageError{withNext(display.Errorf("the playbook %s undoes a single run, and cannot be rolled out", playbook),
+			display.Message("to undo the last rollout: %s", j.rollbackCommand(j.Fleet.File)))}
 	}
 	if err := j.Examine(ctx, playbook, trust); err != nil {
 		return usageError{err}

@@ -203,14 +203,15 @@ func (j *fleetJob) requireCanaries(dismissed []string) error {
 		problem := display.Errorf("the playbook %s has made the canary %s unhealthy, and this rollout would leave that cluster out",
 			j.playbook, canary.Name)
 		risk := display.Message("or accept the risk, and go on without it: %s", withFlag("--dismiss"))
-		return usageError{fmt.Errorf("%w\nnext: %s\nnext: %s", problem, advice, risk)}
+		return usageError{withNext(problem, advice, risk)}
 	}
 	return nil
 }
 
 // prepareTasks sets what the processes of the clusters are started with.
 func (j *fleetJob) prepareTasks() (err error) {
-	j.Flags = j.givenFlags(asGiven, clusterFlags...)
+	isSet := func(name string) bool { return name == "set" } // The controller gives each cluster its variables.
+	j.Flags = j.givenFlags(asGiven, slices.DeleteFunc(slices.Clone(clusterFlags), isSet)...)
 	j.Options.Prompter = nil // as in those processes
 	j.Program, err = os.Executable()
 	return err

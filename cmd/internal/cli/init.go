@@ -123,7 +123,8 @@ func (o *first) masters(ctx context.Context, std streams) (inv *schema.Inventory
 	}
 	inv, err = starter.Cluster(ctx, o.kubeconfig)
 	if err != nil {
-		return nil, "", fmt.Errorf("cannot list the masters of the cluster: %w\nnext: use another kubeconfig (--kubeconfig FILE), or name the masters: %s", err, commandLine("init", "-i", "m1,m2,m3"))
+		return nil, "", withNext(fmt.Errorf("cannot list the masters of the cluster: %w", err),
+			"use another kubeconfig (--kubeconfig FILE), or name the masters: "+commandLine("init", "-i", "m1,m2,m3"))
 	}
 	source = "the cluster of " + o.kubeconfig
 	if o.kubeconfig == "" {

@@ -81,7 +81,7 @@ func (l job) execute(ctx context.Context, quiet bool, start func(context.Context
 	r, err := start(ctx, launch.Control{Events: l.prompts.out.Emit, Stop: stop, Alter: l.prompts.std.alter})
 	close(done)
 	if errors.Is(err, launch.ErrNoLog) {
-		err = fmt.Errorf("%w\nnext: %s", err, advice.WritableDir(l.runDir))
+		err = withNext(err, advice.WritableDir(l.runDir))
 	}
 	return result{r, <-last}, err
 }

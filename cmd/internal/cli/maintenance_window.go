@@ -39,17 +39,11 @@ func (l job) windowHint(rep result) string {
 	}
 	style := l.prompts.std.style(l.prompts.std.err, false)
 	if rep.Origin.Resumes != "" || l.expected != nil { // Neither a resume nor a saved plan takes other variables.
-		command := l.commandPastWindow(rep.Origin.Invocation)
+		in := rep.Origin.Invocation
+		earlier := advice.Run(in.Playbook, in.Set...)
+		earlier.Limit = in.Limit
+		command := l.Scope().ForUser().Again(earlier, "ignore_window=true").Command()
 		return display.Labeled(style.Say("if this cannot wait for the window, start the run again:"), style.Text(command), style.Width)
 	}
 	return display.Wrap(style.Say("if this cannot wait for the window, repeat the command with --set ignore_window=true"), style.Width, 0)
-}
-
-// commandPastWindow returns the command that repeats a run with all of its variables, and passes a closed window.
-func (l job) commandPastWindow(earlier *engine.Invocation) string {
-	run := advice.Run(earlier.Playbook, "ignore_window=true")
-	run.Limit = earlier.Limit
-	inherited := l.Scope().SettingsFor(run).Set
-	forOneRun := slices.DeleteFunc(slices.Clone(earlier.Set), func(assignment string) bool { return slices.Contains(inherited, assignment) })
-	return l.Scope().ForUser().Complete(run).WithSettings(advice.Settings{Set: forOneRun}).Command()
 }

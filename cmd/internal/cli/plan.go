@@ -99,7 +99,7 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 		return fmt.Errorf("cannot print the plan: %w", err)
 	}
 	if style := std.style(std.out, false); rep.Err != nil && style.Width > 0 && opt.output == "text" {
-		if hasNextStep := rep.withNext("") != ""; hasNextStep {
+		if len(rep.Next) > 0 {
 			return l.failedPlan(rep, display.Message("this run cannot work as the cluster is now"))
 		}
 		return l.failedPlan(rep, "")

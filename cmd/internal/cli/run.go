@@ -169,7 +169,7 @@ func (l job) confirmPlan(ctx context.Context) error {
 func (l job) failedPlan(rep result, text string) error {
 	err := l.outcome(rep)
 	if exit, ok := errors.AsType[*exitError](err); ok && rep.Outcome != launch.Interrupted {
-		exit.text = rep.withNext(cmp.Or(report.OtherFailures(rep.Report), text))
+		exit.text = cmp.Or(report.OtherFailures(rep.Report), text)
 	}
 	return err
 }

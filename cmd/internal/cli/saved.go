@@ -63,7 +63,7 @@ func expectedPlan(docs *launch.Options, opt options, playbook *string) (*saved.P
 	}
 	run, err := history.Dir(opt.runDir).SavedPlan(plan.Run, data)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w\nnext: name the playbook, the inventory and everything else yourself, and use --expect %[1]s", file, err)
+		return nil, withNext(fmt.Errorf("%s: %w", file, err), "name the playbook, the inventory and everything else yourself, and use --expect "+file)
 	}
 	*playbook, docs.Queries = run.Origin.Invocation.Playbook, plan.Queries
 	return plan, docs.Repeat(run)
@@ -85,6 +85,7 @@ func (l job) checkExpected(rep result) error {
 	if more := len(differences) - most; more > 0 {
 		differences = append(differences[:most], fmt.Sprintf("and %d more differences", more))
 	}
-	return errors.New("nothing was changed, because the plan of " + display.Line(l.expected.Started.UTC().Format("2 Jan 2006, 15:04 UTC")) + " is out of date:\n  " +
-		strings.Join(differences, "\n  ") + "\nnext: make and check a new plan: " + l.planCommand())
+	problem := errors.New("nothing was changed, because the plan of " + display.Line(l.expected.Started.UTC().Format("2 Jan 2006, 15:04 UTC")) + " is out of date:\n  " +
+		strings.Join(differences, "\n  "))
+	return withNext(problem, "make and check a new plan: "+l.planCommand())
 }

@@ -103,7 +103,7 @@ func (w *timerWindows) checkChances(notices io.Writer, schedules []schedule.Sche
 	if short.Chances == 0 {
 		problem := display.Message("with %s, the timer may have no chance to renew between %s and %s; %s is only %s, so a certificate could expire",
 			times, from, to, short.Setting, limit)
-		return errors.New(problem + "\nnext: " + advice)
+		return withNext(errors.New(problem), advice)
 	}
 	fmt.Fprintf(notices, "warning: with %s, the timer may have only one chance to renew between %s and %s; %s is only %s, so one failure "+
 		"could let a certificate expire; %s\n", times, from, to, short.Setting, limit, advice)
@@ -138,7 +138,7 @@ func (w *timerWindows) checkHours(notices io.Writer, schedules []schedule.Schedu
 	}
 	switch best {
 	case schedule.Never:
-		return fmt.Errorf("with %s, the timer never starts inside the maintenance window at %s, so it would renew nothing (a calendar without a zone is in this machine's time)\nnext: %s", times, window, advice)
+		return withNext(fmt.Errorf("with %s, the timer never starts inside the maintenance window at %s, so it would renew nothing (a calendar without a zone is in this machine's time)", times, window), advice)
 	case schedule.Sometimes:
 		fmt.Fprintf(notices, "warning: with %s, the timer may miss the maintenance window at %s for months; %s\n", times, window, advice)
 	case schedule.Unknown:

@@ -50,7 +50,7 @@ func runUnattended(ctx context.Context, std streams, docs documents, opt options
 	case r.Outcome == launch.Interrupted:
 		cluster.NotStarted(ctx, launch.ErrInterrupted)
 	case r.Outcome.OK() && r.Attention:
-		return &exitError{code: r.attentionCode(), text: cmp.Or(r.News, urgentProblems(r), strings.Join(r.Unfinished, "\n"))}
+		return attentionOfTimer(r)
 	}
 	return l.outcome(r)
 }
@@ -86,15 +86,17 @@ func recordWrongCommandLine(ctx context.Context, std streams, cmd *cobra.Command
 	launch.New(newJob(std, j.docs, j.options).settings).NotStarted(ctx, reason)
 }
 
-// urgentProblems says why a timer fails on the days on which it does not repeat its message.
-func urgentProblems(r result) string {
-	var lines []string
+// attentionOfTimer says why a timer needs a person. An urgent problem is also named on the days on which the timer
+// does not repeat its message.
+func attentionOfTimer(r result) error {
+	var problems, fixes []string
 	for _, problem := range report.Problems(r.Report) {
-		if problem.Urgent {
-			lines = append(lines, display.Names(problem.Hosts, 8)+": "+problem.What, "next: "+problem.Cure)
+		if problem.Urgent && r.News == "" {
+			problems, fixes = append(problems, display.Names(problem.Hosts, 8)+": "+problem.What), append(fixes, problem.Cure)
 		}
 	}
-	return strings.Join(lines, "\n")
+	text := cmp.Or(r.News, strings.Join(problems, "\n"), strings.Join(r.Unfinished, "\n"))
+	return withNext(&exitError{code: r.attentionCode(), text: text}, fixes...)
 }
 
 // rehearse tries what a timer will need.

@@ -1,11 +1,12 @@
 #!/bin/sh
 # Holds a machine's lock: a flock on a file that contains its owner.
 #
-#	lock.sh SAY DIRECTORY WAIT PATIENCE LINE MARKED-LINE TURN PROGRAMS
+#	lock.sh SAY DIRECTORY WAIT PATIENCE LINE MARKED-LINE TURN PROGRAMS [IF-FULL]
 #
 # SAY is for ready.sh; times are in seconds. The script first checks that a run could work here
 # with PROGRAMS. If TURN is "check", that is all, and with "programs" it does not try the disk either.
 # If it is "wait", the script then waits for a line.
+# If IF-FULL is "go-on" and the disk is full, the lock is only the flock, and its file stays empty.
 # It first prints one of these lines:
 #
 #	unfit ...                  a run could not work here, see unfit.sh; the script ends
@@ -24,7 +25,7 @@
 . ./ready.sh
 . ./lock-functions.sh
 
-dir=$2 wait=$3 patience=$4 line=$5 marked=$6 turn=$7 programs=$8
+dir=$2 wait=$3 patience=$4 line=$5 marked=$6 turn=$7 programs=$8 if_full=${9:-}
 . ./unfit.sh
 [ ! -e "$file" ] || [ -f "$file" ] || die "$file is not a regular file"
 [ "$turn" != check ] || exit 0
@@ -49,7 +50,9 @@ hear() {
 		done
 		exit 1' sh "$file" "/proc/$$/fd/9" 9>&- 2>/dev/null
 }
+# shellcheck disable=SC2154 # unfit.sh sets is_full
 keep() {
+	[ -z "$is_full" ] || [ -z "$1" ] || return 0
 	why=$(exec 9>&- && { [ -z "$1" ] || printf '%s\n' "$1"; } | dd of="$file" conv=fsync 2>&1) ||
 		die "cannot write $file: $(printf '%s\n' "$why" | sed -n '1s/.*: //p')"
 }

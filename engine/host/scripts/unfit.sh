@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154,SC2086 # lock.sh sets dir, turn and programs, which is a list of names
+# shellcheck shell=sh disable=SC2034,SC2154,SC2086 # lock.sh sets dir, turn, if_full and programs, which is a list of names
 # Ends lock.sh with one of these lines if a run could not work on this machine:
 #
 #	unfit missing PROGRAM...    these programs are not installed
@@ -56,6 +56,11 @@ try_to_write() {
 	rm -f -- "$trial"
 	return $written
 }
+is_full=
 if ! has_room && ! why=$(try_to_write 2>&1); then
-	unfit "unwritable $(printf '%s\n' "$why" | sed -n '1s/.*: //p')"
+	why=$(printf '%s\n' "$why" | sed -n '1s/.*: //p')
+	case $if_full:$why in
+	"go-on:No space left on device" | "go-on:Disk quota exceeded") is_full=yes ;;
+	*) unfit "unwritable $why" ;;
+	esac
 fi

@@ -32,7 +32,7 @@ func (l *Loaded) OverriddenVariables() (warnings []string) {
 	for _, host := range slices.Sorted(maps.Keys(l.Inventory.Hosts)) {
 		for name, value := range l.Inventory.VarsOf(host) {
 			lost, isGiven := given[name]
-			if !isGiven || reflect.DeepEqual(lost.Plain(), value.Plain()) {
+			if !isGiven || value.Secret() || reflect.DeepEqual(lost.Plain(), value.Plain()) { // An overlay can only have a placeholder for a secret.
 				continue
 			}
 			assigned := compiler.Assignments(host, name)

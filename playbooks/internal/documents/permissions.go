@@ -15,15 +15,8 @@ const (
 	changeIssuer = "change_issuer" // The cluster's CA may sign in place of another issuer.
 )
 
-// restartAnyway is a permission that the engine itself reads, so it needs no declaration, and works in any document.
-const restartAnyway = "restart_anyway"
-
+// permissions are those that actions read. The engine reads restart_anyway itself, so that needs no declaration.
 var permissions = []string{ignoreWindow, changeIssuer}
-
-// IsPermission reports whether a variable is a permission.
-func IsPermission(name string) bool {
-	return slices.Contains(permissions, name) || name == restartAnyway
-}
 
 // ignoresWindows reports whether the command sets ignore_window to true, with --set or --vars.
 func (l *Loaded) ignoresWindows() bool {

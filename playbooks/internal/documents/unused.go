@@ -8,6 +8,7 @@ import (
 	"certbook/engine"
 	"certbook/playbooks"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -47,7 +48,7 @@ func (l *Loaded) unusedVariables(plan *engine.Plan) []*schema.Diagnostic {
 		for name, value := range vars {
 			_, isFormer := former[name] // The compiler warns of these.
 			isFromCommandLine := value == l.set[name]
-			permits := IsPermission(name) && isFromCommandLine
+			permits := advice.LifetimeOf(name) == advice.Permission && isFromCommandLine
 			isUsed := plan.Reads(name) || permits || slices.Contains(controls, name)
 			asksForRecovery := name == "auto_recover" && isWrittenTrue(value)
 			switch {
@@ -70,7 +71,7 @@ func (l *Loaded) unusedVariables(plan *engine.Plan) []*schema.Diagnostic {
 func (l *Loaded) howToUse(name string) string {
 	_, isDeclared := l.Playbook.Vars[name]
 	switch {
-	case IsPermission(name):
+	case advice.LifetimeOf(name) == advice.Permission:
 		return fmt.Sprintf("it only works on the command line: --set %s=true", name)
 	case isDeclared && l.BasedOn() == "" && playbooks.Declares(name):
 		return "if this is a copy of a built-in playbook, name that one in it, as in based_on: renew"

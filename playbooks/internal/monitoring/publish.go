@@ -11,6 +11,7 @@ import (
 
 	"certbook/actions/status"
 	"certbook/engine"
+	"certbook/engine/history"
 	"certbook/engine/notify"
 	"certbook/schema/display"
 )
@@ -99,7 +100,7 @@ func (p Publisher) addFault(found *status.Cluster, place string, err error) {
 func (p Publisher) StoredName(in *engine.Invocation) string {
 	stored, _ := status.In(p.RunDir).All() // 'certbook status' names the files that cannot be read.
 	stored = slices.DeleteFunc(stored, func(c status.Cluster) bool {
-		return c.Inventory != in.Inventory || c.Root != in.Root || len(c.Hosts) == 0
+		return !c.Keys()[0].HasPathOf(history.KeyOf(in)) || len(c.Hosts) == 0
 	})
 	if len(stored) != 1 {
 		return ""

@@ -78,18 +78,34 @@ func (a Adviser) Repair() advice.Advice {
 	if scope.RunDir != "" {
 		scope.RunDir, _ = filepath.Abs(scope.RunDir) // It only fails without a working directory.
 	}
-	return scope.Complete(advice.Advice{Verb: advice.VerbRepair})
+	forWork := advice.Settings{Set: advice.Lasting(a.Typed.Set, advice.ForWork)}
+	return scope.Complete(advice.Advice{Verb: advice.VerbRepair}).WithSettings(forWork)
 }
 
-// IsOfCluster reports whether another run was for the same hosts. Its invocation may be nil.
-func (a Adviser) IsOfCluster(other *engine.Invocation) bool {
-	return other != nil && slices.Equal(status.ScopeOf(other).Hosts, status.ScopeOf(a.Origin.Invocation).Hosts)
+// Recognize returns what was known of the cluster of the run, and all of its keys. The report may be nil. Then a
+// cluster is only recognized by its key, and not by its CAs.
+func (a Adviser) Recognize(rep *engine.Report, runs history.Runs) (known status.Cluster, keys history.Cluster) {
+	seen := status.Failed(a.Origin.Invocation, "", time.Now())
+	if rep != nil {
+		seen = status.Of(rep, a.Origin.Invocation, time.Now())
+	}
+	known = status.In(string(a.Runs)).Recognize(&seen, runs)
+	return known, slices.Concat(seen.Keys(), history.ClusterOf(a.Origin.Invocation))
+}
+
+// isOfCluster returns the function that tells which of some runs belong to the cluster of a report.
+func (a Adviser) isOfCluster(rep *engine.Report, runs history.Runs) func(*engine.Invocation) bool {
+	var keys history.Cluster
+	if len(runs) > 0 {
+		_, keys = a.Recognize(rep, runs)
+	}
+	return keys.Has
 }
 
 // Diagnose leaves only the causes among the findings of a report, and gives it a route. An unfinished operation
 // among the runs comes first in it. runs may be nil.
 func (a Adviser) Diagnose(rep *engine.Report, runs history.Runs) {
-	circumstances := status.Circumstances(runs, a.IsOfCluster, a.Scope())
+	circumstances := status.Circumstances(runs, a.isOfCluster(rep, runs), a.Scope())
 	circumstances.BeyondLimit = a.BeyondLimit
 	circumstances.Restraint = a.Restraint
 	overview.Diagnose(rep, circumstances)
@@ -108,7 +124,7 @@ func (a Adviser) DiagnoseForRepair(check *engine.Report, runs history.Runs, take
 	scope := a.Scope()
 	access.ReportOwn(check, scope, time.Now())
 	scope.Without = ""
-	circumstances := status.Circumstances(runs, a.IsOfCluster, scope)
+	circumstances := status.Circumstances(runs, a.isOfCluster(check, runs), scope)
 	circumstances.ForRepair = true
 	circumstances.BeyondLimit = a.BeyondLimit
 	circumstances.Restraint = a.Restraint
@@ -135,7 +151,7 @@ func (a Adviser) Status(end Ending) status.Cluster {
 	if end.NeedsAdvice {
 		found.Recommend(end.Report, a.Origin, end.Runs, scope)
 	}
-	found.Diagnose(status.Circumstances(nil, a.IsOfCluster, a.withLeftOut(scope, end.Report)))
+	found.Diagnose(status.Circumstances(nil, found.Keys().Has, a.withLeftOut(scope, end.Report)))
 	return found
 }
 
@@ -148,6 +164,9 @@ func (a Adviser) found(end Ending) status.Cluster {
 	found := status.Of(end.Report, &in, time.Now())
 	if end.Check != nil {
 		found.AddCheck(end.Check)
+	}
+	if end.NeedsAdvice {
+		status.In(string(a.Runs)).Recognize(&found, end.Runs)
 	}
 	return found
 }

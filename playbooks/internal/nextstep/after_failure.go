@@ -2,7 +2,6 @@ package nextstep
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"certbook/actions"
@@ -67,22 +66,28 @@ func (a Adviser) Next(end Ending, mayRetry bool) (lines []string) {
 	}
 	found := a.found(end)
 	for _, step := range found.Recommend(end.Report, a.Origin, end.Runs, a.Scope()) {
-		if mayRetry || !a.repeats(step, end.Report.Run.ID) {
+		if mayRetry || !a.repeats(step, end.Report) {
 			lines = append(lines, step.ForUser().String())
 		}
 	}
 	return lines
 }
 
-// repeats reports whether some advice is to repeat, resume or undo the run with an ID.
-func (a Adviser) repeats(advised advice.Advice, id string) bool {
+// repeats reports whether some advice is to repeat, resume or undo a run. It is still the same run if it has a
+// permission more, or leaves out a host that cannot be reached.
+func (a Adviser) repeats(advised advice.Advice, rep *engine.Report) bool {
 	in := a.Origin.Invocation
-	isNew := func(assignment string) bool { // A run that only overrules a refusal is still the same run.
-		return !slices.Contains(in.Set, assignment) && !strings.HasPrefix(assignment, "restart_anyway=")
+	isNew := func(assignment string) bool {
+		return !slices.Contains(in.Set, assignment) && advice.LifetimeOf(assignment) != advice.Permission
 	}
-	isSameRun := advised.Runs(in.Playbook) && advised.Limit == in.Limit
-	isAboutRun := advised.Run != "" && (advised.Run == id || advised.Run == a.Origin.Undoes)
+	isSameRun := advised.Runs(in.Playbook) && (advised.Limit == in.Limit || HasUnreachableHost(rep))
+	isAboutRun := advised.Run != "" && (advised.Run == rep.Run.ID || advised.Run == a.Origin.Undoes)
 	return (isSameRun || isAboutRun) && !slices.ContainsFunc(advised.Set.List(), isNew)
+}
+
+// HasUnreachableHost reports whether a run or a plan could not reach one of its hosts.
+func HasUnreachableHost(rep *engine.Report) bool {
+	return slices.ContainsFunc(rep.Order, func(name string) bool { return rep.Hosts[name].Unreachable })
 }
 
 // ShareCheck lets the report of the failed run have the result of the check. Of the problems that both have seen, the
@@ -95,7 +100,7 @@ func (a Adviser) ShareCheck(end Ending) {
 		completeHosts(end.Report, end.Check)
 		return
 	}
-	found := overview.New(end.Check, time.Now()).Diagnosed(status.Circumstances(end.Runs, a.IsOfCluster, a.Scope()))
+	found := overview.New(end.Check, time.Now()).Diagnosed(status.Circumstances(end.Runs, a.isOfCluster(end.Check, end.Runs), a.Scope()))
 	end.Report.Route = found.Route()
 	for name, h := range end.Report.Hosts {
 		var causes, kept []engine.Finding

@@ -1,7 +1,7 @@
 package nextstep
 
 import (
-	"fmt"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -9,6 +9,7 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -37,15 +38,9 @@ func (a Adviser) MissedCleanupError(missed []history.MissedCleanup) error {
 	}
 	lines = append(lines, display.Message("no new run begins until the cleanup is done; nothing was changed"))
 	stopped := status.Stopped{Operation: missed[0].Operation}
-	byHand := display.Message("or do the cleanup by hand, and repeat this command with --break-lock")
-	return fmt.Errorf("%w\nnext: %s\nnext: %s", CleanupError(strings.Join(lines, "\n")), stopped.Ways(a.Scope())[0],
-		byHand)
+	byHand := advice.Manual(display.Message("or do the cleanup by hand, and repeat this command with --break-lock"))
+	return advice.WithNext(errors.New(strings.Join(lines, "\n")), stopped.Next(a.Scope())[0].ForUser(), byHand)
 }
-
-// CleanupError is the cause in an error of [Adviser.MissedCleanupError], without the advice.
-type CleanupError string
-
-func (e CleanupError) Error() string { return string(e) }
 
 // ReportMissedCleanups adds a finding to the report of a run for each host with missed steps.
 func ReportMissedCleanups(rep *engine.Report, missed []history.MissedCleanup) {
@@ -70,7 +65,7 @@ func WithMissedCleanup(err error, past *history.Resumption) error {
 	for _, host := range slices.Sorted(maps.Keys(missed)) {
 		advised := display.Message("unless you resume it, do these steps at always_after_host by hand on %s: %s",
 			display.Line(host), display.Line(strings.Join(missed[host], ", ")))
-		err = fmt.Errorf("%w\nnext: %s", err, advised)
+		err = advice.WithNext(err, advice.Manual(advised))
 	}
 	return err
 }

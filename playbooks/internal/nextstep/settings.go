@@ -124,9 +124,10 @@ func settingsOf(in *engine.Invocation) advice.Settings {
 // without a change does not count, since its variables may have been the reason.
 func (a Adviser) lastRunOf(playbook string) *engine.Invocation {
 	runs, _ := a.Runs.Runs() // 'certbook status' names logs that cannot be read
+	_, keys := a.Recognize(nil, runs)
 	for _, run := range slices.Backward(runs) {
 		in := run.Origin.Invocation
-		if a.IsOfCluster(in) && in.Playbook == playbook && run.Outcome != engine.OutcomeUnchanged {
+		if keys.Has(in) && in.Playbook == playbook && run.Outcome != engine.OutcomeUnchanged {
 			return in
 		}
 	}

@@ -2,12 +2,11 @@ package nextstep
 
 import (
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 
 	"certbook/actions/status"
 	"certbook/engine/history"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -37,10 +36,12 @@ func (a Adviser) AfterEdit(err error, operation history.Operation) error {
 		error
 		ChangedDocuments()
 	}
-	stopped := status.Stopped{Operation: operation}
-	if !errors.As(err, &cause) || stopped.Finish(a.Scope()).HasCommand() {
+	if !errors.As(err, &cause) {
 		return err
 	}
-	ways := strings.Join(stopped.Ways(a.Scope()), "\nnext: ")
-	return fmt.Errorf("cannot resume run %s: %w\nnext: %s", operation.Last().ID, cause, ways)
+	stopped := status.Stopped{Operation: operation}
+	if stopped.Finish(a.Scope()).Verb == advice.VerbResume { // The status cannot see this change.
+		stopped.Edited = display.Message("one of its files")
+	}
+	return advice.WithNext(err, stopped.Next(a.Scope())...)
 }

@@ -75,6 +75,7 @@ type Stopped struct {
 	Run      string // It is the ID of its last attempt.
 	Playbook string
 	Hosts    []string      // It has changed these, and no later run has cleaned up there.
+	At       string        // It has stopped on this host, or "".
 	What     string        // It describes the operation, and is "" if that has not changed anything yet.
 	Finish   advice.Advice // It takes the operation to its end.
 	Undo     advice.Advice // It takes the operation back. It may be zero.

@@ -40,7 +40,8 @@ func (p *planner) addCleanUp() {
 // unfinished returns the cause that reports the operation that has stopped.
 func (p *planner) unfinished(finish step) cause {
 	finding := engine.Finding{Code: codes.RunUnfinished, What: p.stopped.What}
-	return cause{host: p.hosts[0].Name, finding: finding, step: finish, waits: true}
+	at := max(0, slices.IndexFunc(p.hosts, func(h Host) bool { return h.Name == p.stopped.At }))
+	return cause{host: p.hosts[at].Name, finding: finding, step: finish, waits: true}
 }
 
 // hasReachedItsHosts reports whether the check has read a host on which the operation may have left something.

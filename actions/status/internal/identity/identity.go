@@ -6,20 +6,9 @@ import (
 	"net"
 	"slices"
 
+	"certbook/engine/history"
 	"certbook/schema/lazy"
 )
-
-// Source is how a command has named a cluster.
-type Source struct {
-	Name      string `json:"name,omitempty"`
-	Inventory string `json:"inventory,omitempty"` // It is "" for this machine, and "-" for standard input.
-	Root      string `json:"root,omitempty"`
-}
-
-// HasPathOf reports whether two sources differ at most in their names.
-func (s Source) HasPathOf(other Source) bool {
-	return s.Inventory == other.Inventory && s.Root == other.Root
-}
 
 // EndsInHash reports whether a name looks like those that Certbook generates. A user may choose such a name too.
 func EndsInHash(name string) bool { return endsInHash().MatchString(name) }
@@ -28,10 +17,10 @@ var endsInHash = lazy.Regexp(`-[0-9a-f]{8}$`)
 
 // Evidence is what a record knows about the identity of its cluster.
 type Evidence struct {
-	Source
-	Former  []Source // Other commands have reached the cluster through these.
-	IsGone  bool     // The file of its inventory no longer exists.
-	Hosts   []string // These are the names in the inventory, sorted.
+	history.Key
+	Former  []history.Key // Other commands have reached the cluster through these.
+	IsGone  bool          // The file of its inventory no longer exists.
+	Hosts   []string      // These are the names in the inventory, sorted.
 	Masters []Master
 
 	IsNameGenerated bool // Certbook has made the name from the list of masters, with which it changes.
@@ -46,10 +35,10 @@ func Same(a, b Evidence) bool {
 	shared, different := compareKeys(a.Masters, b.Masters)
 	if shared+different == 0 { // One of them has read no master, so only what the user has typed can be compared.
 		hasMoved := sameName && (a.IsGone || b.IsGone) && slices.Equal(a.Hosts, b.Hosts)
-		return hasMoved || a.answersTo(b.Source) || b.answersTo(a.Source)
+		return hasMoved || a.answersTo(b.Key) || b.answersTo(a.Key)
 	}
 
-	samePath := a.HasPathOf(b.Source)
+	samePath := a.HasPathOf(b.Key)
 	mayBeOneFile := samePath || a.IsGone || b.IsGone
 	sharesNode := anyPair(a.Masters, b.Masters, isSameNode)
 	namesDiffer := a.hasChosenName() && b.hasChosenName() && !sameName
@@ -57,7 +46,7 @@ func Same(a, b Evidence) bool {
 	case namesDiffer: // It was renamed, unless both names are still in use, as for clones of one image.
 		return different == 0 && sharesNode && mayBeOneFile
 	case different == 0:
-		return sharesNode || sameName || a.Source == b.Source
+		return sharesNode || sameName || a.Key == b.Key
 	}
 
 	// Keys were replaced by hand, or the cluster was built again.
@@ -72,7 +61,7 @@ func Same(a, b Evidence) bool {
 }
 
 // Find returns the index of the record that is about the same cluster as e, or -1. Of several, it prefers the one with
-// most keys in common, then one with the same source, and then the first.
+// most keys in common, then one with the same key, and then the first.
 func Find(records []Evidence, e Evidence) int {
 	best, bestRank := -1, -1
 	for i, record := range records {
@@ -81,7 +70,7 @@ func Find(records []Evidence, e Evidence) int {
 		}
 		shared, _ := compareKeys(record.Masters, e.Masters)
 		rank := 2 * shared
-		if record.Source == e.Source {
+		if record.Key == e.Key {
 			rank++
 		}
 		if rank > bestRank {
@@ -92,15 +81,15 @@ func Find(records []Evidence, e Evidence) int {
 }
 
 func (e Evidence) hadOtherName() bool {
-	return slices.ContainsFunc(e.Former, func(s Source) bool {
+	return slices.ContainsFunc(e.Former, func(s history.Key) bool {
 		return s.Name != "" && !EndsInHash(s.Name) && s.Name != e.Name
 	})
 }
 
-// answersTo reports whether the cluster was reached through a source. That lacks the name if its inventory cannot be read.
-func (e Evidence) answersTo(s Source) bool {
+// answersTo reports whether the cluster was reached with a key. That lacks the name if its inventory cannot be read.
+func (e Evidence) answersTo(s history.Key) bool {
 	lacksOnlyName := s.Name == "" && e.hasChosenName() && e.HasPathOf(s)
-	return s == e.Source || lacksOnlyName || slices.Contains(e.Former, s)
+	return s == e.Key || lacksOnlyName || slices.Contains(e.Former, s)
 }
 
 func isSameNode(a, b Master) bool {

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"certbook/engine/history"
+
 	"github.com/stretchr/testify/assert"
 )
 
@@ -11,7 +13,7 @@ import (
 func record(name, inventory, master, keys string) Evidence {
 	node, address, _ := strings.Cut(master, "@")
 	m := Master{Node: node, Address: address, CAs: keys, Keys: map[string][]string{}}
-	e := Evidence{Source: Source{Name: name, Inventory: inventory}, Hosts: []string{node}}
+	e := Evidence{Key: history.Key{Name: name, Inventory: inventory}, Hosts: []string{node}}
 	e.IsNameGenerated = strings.HasPrefix(name, "stdin-")
 	for i, key := range strings.Fields(keys) {
 		m.Keys[[]string{"ca", "etcd-ca", "sa"}[i]] = strings.Split(key, "+")
@@ -50,7 +52,7 @@ func TestAWrongNameHidesNoCluster(t *testing.T) {
 	misnamed := staging
 	misnamed.Name = "prod"
 	assert.Equal(t, 1, Find([]Evidence{prod, staging}, misnamed))
-	misnamed.Former = []Source{staging.Source}
+	misnamed.Former = []history.Key{staging.Key}
 	assert.False(t, Same(prod, misnamed))
 	assert.False(t, Same(record("prod", "-", "m1", "a b c"), record("prod", "-", "m1", "x y z")))
 }

@@ -36,6 +36,8 @@ type Controller struct {
 	// Compiled gets the job and the plan of each cluster that Examine compiles, one at a time. It may be nil.
 	Compiled func(*launch.Job, *engine.Plan)
 
+	lacking map[string][]string // Examine finds for each cluster the assignments that are meant for others.
+
 	// Locate sets these.
 	listed     []fleet.Cluster // the clusters of Site, whatever Limit says
 	identities []identity      // theirs
@@ -56,6 +58,7 @@ func (c *Controller) cluster(of fleet.Cluster) work.Cluster {
 func (c *Controller) clusterIn(of fleet.Cluster, storage fleet.ClusterStorage) work.Cluster {
 	o := c.Options
 	o.Name, o.Inventory, o.SiteOverlays, o.RunDir = of.Name, of.Inventory, of.Overlays, storage.Dir
+	o.Set = slices.DeleteFunc(slices.Clone(o.Set), func(assignment string) bool { return slices.Contains(c.lacking[of.Name], assignment) })
 	return work.Cluster{Options: o, Resume: c.Fleet.Resume, FleetID: c.Fleet.Storage.ID, FormerInventories: storage.FormerInventories}
 }
 
@@ -107,6 +110,7 @@ func (c *Controller) WriteMetrics(doc *view.FleetDocument, file string) error {
 func (c *Controller) Examine(ctx context.Context, playbook string, trust func(file string) error) error {
 	errs, masters := make([]error, len(c.Fleet.Clusters)), make([][]string, len(c.Fleet.Clusters))
 	cache := &launch.LintCache{}
+	c.assignVariables(ctx, playbook, cache)
 	var turn sync.Mutex
 	compiled := func(job *launch.Job, plan *engine.Plan) {
 		turn.Lock()

@@ -66,8 +66,10 @@ func (d *driver) mustSave(next fleet.Decision) bool {
 
 func (d *driver) Start(t fleet.Task, done func(fleet.Result)) {
 	d.Progress.Task(t, nil, map[fleet.Step]string{fleet.Run: "started"}[t.Step])
+	cluster := d.clusters[t.Cluster]
+	cluster.Set = d.cluster(cluster).Set
 	go func() {
-		report, err := d.Do(d.ctx, d.clusters[t.Cluster], t)
+		report, err := d.Do(d.ctx, cluster, t)
 		if errors.Is(err, context.Canceled) {
 			return
 		}

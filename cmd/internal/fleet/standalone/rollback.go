@@ -12,6 +12,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/view"
 	"certbook/cmd/internal/fleet/work"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -40,7 +41,7 @@ func (c *Controller) RolloutToUndo(id string, command func(rollout string) strin
 	}
 	newestFirst := slices.SortedFunc(maps.Values(byID), func(a, b work.Rollout) int { return strings.Compare(b.LastRun, a.LastRun) })
 	const mostOffers = 5
-	var offers string
+	var offers []advice.Advice
 	for i, r := range newestFirst {
 		ours := cmp.Or(r.FleetID, c.Fleet.Storage.ID) == c.Fleet.Storage.ID
 		isDefault := ours || r.Harmful
@@ -48,19 +49,19 @@ func (c *Controller) RolloutToUndo(id string, command func(rollout string) strin
 			return r, nil
 		}
 		if i < mostOffers {
-			offers += "\nnext: " + undoAdvice(r, command)
+			offers = append(offers, advice.Manual(undoAdvice(r, command)))
 		}
 	}
 	var err error
 	switch {
-	case offers == "":
+	case offers == nil:
 		err = display.Errorf("no rollout in %s has changed a cluster of fleet %s; if it was made elsewhere, use --run-dir", c.RunDir, c.Fleet.Name)
 	case id == "":
 		err = display.Errorf("only other fleets have changed these clusters; name one of their rollouts")
 	default:
 		err = display.Errorf("no rollout %q has changed a cluster of this fleet", id)
 	}
-	return work.Rollout{}, fmt.Errorf("%w%s", err, offers)
+	return work.Rollout{}, advice.WithNext(err, offers...)
 }
 
 func undoAdvice(r work.Rollout, command func(rollout string) string) string {

@@ -268,8 +268,6 @@ func (c FleetCluster) advice() []string {
 		return nil
 	case len(c.Next) > 0:
 		return c.Next
-	case c.Run != "" && c.State == string(fleet.Unhealthy):
-		return []string{display.Message("to undo its change: %s", command("rollback", c.Run, "--run-dir", c.RunDir))}
 	case c.Run != "" && c.State == string(fleet.Failed):
 		return []string{display.Message("for details: %s", command("report", "-o", "markdown", c.Run, "--run-dir", c.RunDir))}
 	case c.State == string(fleet.Offline):

@@ -60,12 +60,22 @@ func (ch change) soakEnds() time.Time {
 // ownRuns returns the runs of this cluster. In 0.3.0, clusters with the same name shared a directory.
 func (c Cluster) ownRuns() history.Runs {
 	all, _ := c.runs().Runs() // The locks on the hosts stop a run after one whose log cannot be read.
-	return slices.DeleteFunc(all, func(r *history.Run) bool { return !c.owns(r) })
+	keys := c.keysAmong(all)
+	all.Join(keys)
+	return slices.DeleteFunc(all, func(r *history.Run) bool { return !keys.Has(r.Origin.Invocation) })
 }
 
-func (c Cluster) owns(r *history.Run) bool {
-	in := r.Origin.Invocation
-	return in != nil && (in.Inventory == c.Inventory || slices.Contains(c.FormerInventories, in.Inventory))
+// keysAmong returns the key of this cluster, and the former ones that some runs have. In the cluster's own directory
+// only the inventory counts, because the cluster may have been renamed, or changed by hand.
+func (c Cluster) keysAmong(runs history.Runs) history.Cluster {
+	keys := history.Cluster{{Name: c.Name, Inventory: c.Inventory}}
+	inventories := append([]string{c.Inventory}, c.FormerInventories...)
+	for _, r := range runs {
+		if in := r.Origin.Invocation; in != nil && slices.Contains(inventories, in.Inventory) && !keys.Has(in) {
+			keys = append(keys, history.KeyOf(in))
+		}
+	}
+	return keys
 }
 
 // changes returns what each rollout has done to the cluster, the oldest change first. It connects to no host.

@@ -11,7 +11,9 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/actions/status"
 	"certbook/cmd/internal/fleet"
+	"certbook/engine/history"
 	"certbook/playbooks/launch"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -26,7 +28,7 @@ func (c Cluster) Check(ctx context.Context, warn string) fleet.Report {
 	if r.Outcome.OK() || found.Urgency() == certs.Urgent {
 		out = judge(found)
 		if steps := stepsBesidesRenewal(found); out.Fix == nil || len(steps) > 1 { // Otherwise one rollout is the whole route.
-			out.Next = describeRoute(steps)
+			out.Next = sentences(advice.Worded(steps))
 		}
 		out = c.adviseRepairIfDamaged(ctx, out, found)
 	}
@@ -94,7 +96,7 @@ func (c Cluster) Since(known time.Time) (out fleet.Report, at time.Time, newer b
 		return out, at, false
 	}
 	last, err := c.runs().Run("")
-	if err != nil || !last.Finished.After(known) || !c.owns(last) {
+	if err != nil || !last.Finished.After(known) || !c.keysAmong(history.Runs{last}).Has(last.Origin.Invocation) {
 		return out, at, false
 	}
 	stored, _ := status.In(c.RunDir).All() // without it, nothing is known to be fine

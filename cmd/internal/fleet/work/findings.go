@@ -43,14 +43,6 @@ func stepsBesidesRenewal(found overview.Overview) []advice.Step {
 	})
 }
 
-// describeRoute returns a line for each step.
-func describeRoute(steps []advice.Step) (lines []string) {
-	for _, step := range advice.Worded(steps) {
-		lines = append(lines, step.String())
-	}
-	return lines
-}
-
 // plainAssignment matches the variables that a rollout takes over from advice, which may come from a host.
 var plainAssignment = lazy.Regexp(`^[\w.,=\[\]-]+$`)
 

@@ -24,7 +24,7 @@ func (c Cluster) adviseRepairIfDamaged(ctx context.Context, out fleet.Report, fo
 	}
 	byHand := slices.DeleteFunc(slices.Clone(route[:first]), advice.Step.IsAutomatic)
 	out.Fix = nil
-	out.Next = append(describeRoute(byHand), c.repairAdvice(ctx))
+	out.Next = append(sentences(advice.Worded(byHand)), c.repairAdvice(ctx))
 	return out
 }
 

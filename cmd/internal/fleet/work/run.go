@@ -9,11 +9,14 @@ import (
 	"time"
 
 	"certbook/actions/certs/overview"
+	"certbook/actions/status"
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/playbooks/launch"
+	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -182,34 +185,24 @@ func (c Cluster) resumption(ctx context.Context, left *leftover, playbook string
 func (c Cluster) manual(left *leftover) fleet.Report {
 	r := left.Last()
 	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Manual, Run: r.ID}, Reason: display.Message("run %s of %s is unfinished: %s", r.ID, r.Origin.Playbook, r.Ended())}
-	if r.Origin.Undoes != "" {
-		out.Next = []string{display.Message("finish the rollback: %s", display.Command("certbook rollback "+r.Origin.Undoes+c.flagsFor(r)))}
-		return out
-	}
-	if r.Resumable() {
-		out.Next = []string{display.Message("finish the run: %s", c.command("resume", r))}
-	}
-	out.Next = append(out.Next, display.Message("or undo it: %s", c.command("rollback", r)))
+	out.Next = sentences(status.Stopped{Operation: left.Operation}.Next(c.scope()))
 	return out
 }
 
-// command returns the command line that resumes a run of this cluster, or rolls it back.
-func (c Cluster) command(name string, r *history.Run) string {
-	return display.Command("certbook " + name + " " + r.ID + c.flagsFor(r))
+// scope returns what a command needs to find the runs of this cluster, and to reach its hosts.
+func (c Cluster) scope() advice.Scope {
+	return advice.Scope{Cluster: c.Name, RunDir: c.RunDir, Access: c.AccessFlags()}
 }
 
-// flagsFor returns the flags with which a command finds a run and reaches its hosts, with a space in front.
-func (c Cluster) flagsFor(r *history.Run) string {
-	argv := []string{"certbook"}
-	if r.Origin.Invocation.Inventory != c.Inventory { // It was moved since.
-		argv = append(argv, "-i", c.Inventory)
+// rollbackOf returns the command that undoes an operation of this cluster, or the zero value if that would be refused.
+func (c Cluster) rollbackOf(op history.Operation) advice.Advice {
+	return status.Stopped{Operation: op}.Undo(c.scope())
+}
+
+func sentences(steps []advice.Advice) (lines []string) {
+	for _, step := range steps {
+		line, _ := schema.Scrub("", step.String())
+		lines = append(lines, line)
 	}
-	if c.SSHConfig != "" {
-		argv = append(argv, "--ssh-config", c.SSHConfig)
-	}
-	for _, file := range c.Identities {
-		argv = append(argv, "--age-identity", file)
-	}
-	argv = append(argv, c.SudoFlags...)
-	return launch.RunDirFlag(c.RunDir) + strings.TrimPrefix(engine.Command{Argv: argv}.Line(), "certbook")
+	return lines
 }

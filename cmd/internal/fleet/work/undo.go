@@ -75,7 +75,7 @@ func (c Cluster) undo(ctx context.Context, rollout string) fleet.Report {
 		case fleet.Changed, fleet.NotDue:
 			out.Outcome = fleet.Changed
 		case fleet.Failed, fleet.Manual:
-			out.Next = append(out.Next, c.undoAlone(op, r))
+			out.Next = append(out.Next, c.undoAlone(op, r)...)
 			return out
 		default:
 			return out
@@ -102,17 +102,20 @@ func (c Cluster) noteRemainingDamage(ctx context.Context, out fleet.Report, undo
 }
 
 // undoAlone returns the advice after a rollback has failed on the cluster.
-func (c Cluster) undoAlone(op history.Operation, failed *launch.Result) string {
-	command := c.command("rollback", op.First())
+func (c Cluster) undoAlone(op history.Operation, failed *launch.Result) []string {
+	rollback := c.rollbackOf(op)
+	if !rollback.HasCommand() {
+		return nil
+	}
 	gateRefused := func(s *engine.StepReport) bool {
 		return actions.RoleOf(s.Action) == engine.RoleGuardsHealth && s.Status == engine.StatusFailed
 	}
 	for _, steps := range failed.Report.Steps {
 		if slices.ContainsFunc(steps, gateRefused) {
-			return display.Message("only if the rollout itself has broken this cluster: %s", command+" --set health_gate=false")
+			return []string{display.Message("only if the rollout itself has broken this cluster: %s", rollback.With("health_gate=false").Command())}
 		}
 	}
-	return display.Message("to roll back this cluster alone: %s", command)
+	return []string{display.Message("to roll back this cluster alone: %s", rollback.Command())}
 }
 
 // UndoesOneRun reports whether a playbook is [fleet.RollbackPlaybook], or a copy of it. Its variables come from the

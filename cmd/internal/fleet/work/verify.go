@@ -158,9 +158,10 @@ func (v verification) storeFailure(ctx context.Context, health fleet.Report) fle
 			return failure(err)
 		}
 		for _, op := range slices.Backward(suspect.inPlace) {
-			rollback := v.cluster.command("rollback", op.Last())
 			health.Run = cmp.Or(health.Run, op.Last().ID)
-			health.Next = append(health.Next, display.Message("to undo its change: %s", rollback))
+			if rollback := v.cluster.rollbackOf(op); rollback.HasCommand() {
+				health.Next = append(health.Next, display.Message("to undo its change: %s", rollback.Command()))
+			}
 		}
 	}
 	return health

@@ -21,6 +21,7 @@ import (
 	"certbook/engine/system"
 	"certbook/playbooks/launch"
 	"certbook/schema"
+	"certbook/schema/advice"
 )
 
 // Cluster is a cluster of a fleet, with its own run directory.
@@ -141,9 +142,9 @@ func failure(err error) fleet.Report {
 	if errors.Is(err, launch.ErrInterrupted) {
 		r.Outcome = fleet.Interrupted
 	}
-	text, _ := schema.Scrub("", err.Error())
-	lines := strings.Split(text, "\nnext: ")
-	r.Reason, r.Next = lines[0], lines[1:]
+	problem, steps := advice.SplitNext(err)
+	r.Reason, _ = schema.Scrub("", problem)
+	r.Next = sentences(steps)
 	return r
 }
 
