@@ -95,7 +95,7 @@ func TestLockedByAnotherRun(t *testing.T) {
 		"left": {lock: actionFinding(false, true),
 			refused: "m2: locked by ann@ctl since 12:03:11 UTC (4m ago): run run-0 of renew, which is no longer running (last seen 60s ago); run 'certbook resume run-0' or 'certbook rollback run-0' on that controller and with the run directory of that run, or take over the lock with --break-lock"},
 		"left by a run of this controller": {lock: actionFinding(false, true), locking: engine.Locking{Resumable: own},
-			refused: "m2: an earlier run of renew was interrupted here and must be finished first: 'certbook resume run-0'; or undo it: 'certbook rollback run-0'"},
+			refused: "m2: run run-0 of renew was interrupted here, and must be finished first"},
 		"left by a rollback": {lock: undoing,
 			refused: "m2: locked by ann@ctl since 12:03:11 UTC (4m ago): run run-0 of renew, which is no longer running (last seen 60s ago); run 'certbook rollback run-00' on that controller and with the run directory of that run, or take over the lock with --break-lock"},
 		"left by nobody known": {lock: unknown, locking: engine.Locking{Related: func(string) bool { return true }},

@@ -193,16 +193,15 @@ func TestLockClusterAbandoned(t *testing.T) {
 	require.EqualError(t, bob.Renew(t.Context(), f), "the cluster's lock was removed by somebody else")
 }
 
-// TestLockClusterInterrupted names the command that finishes the run which has left the lock, if that
-// is possible from here.
+// TestLockClusterInterrupted says that the run which has left the lock has ended, if this controller knows that.
 func TestLockClusterInterrupted(t *testing.T) {
 	s := &leaseServer{}
 	f := s.host()
 	takes(t, f, clusterLock("ann@ctl", "20260102T030405Z-aaaaaa"))
 	next := clusterLock("ann@ctl", "20260102T030500Z-bbbbbb")
-	next.by.Resumable, next.by.Flag = func(run string) bool { return run == "20260102T030405Z-aaaaaa" }, " --run-dir runs"
+	next.by.Resumable = func(run string) bool { return run == "20260102T030405Z-aaaaaa" }
 	_, err := next.Check(t.Context(), f)
-	require.EqualError(t, err, "an earlier run was interrupted and still locks the cluster: finish it with 'certbook resume 20260102T030405Z-aaaaaa --run-dir runs', or wait until 03:09:05 UTC")
+	require.EqualError(t, err, "run 20260102T030405Z-aaaaaa was interrupted, and still locks the cluster until 03:09:05 UTC")
 	require.True(t, engine.IsLocked(err), "a timer waits")
 }
 

@@ -20,7 +20,8 @@ import (
 func merge(known, seen Cluster, follows bool) Cluster {
 	sources := union(union(known.memory.Sources, seen.memory.Sources...), known.key(), seen.key())
 	mayDropName := seen.Run != nil && seen.key().HasPathOf(known.key()) // A check has no flag --cluster.
-	if !mayDropName && seen.Given == "" && !known.hasGeneratedName() {
+	lacksName := seen.Given == "" || seen.hasGeneratedName() && known.Given != ""
+	if !mayDropName && lacksName && !known.hasGeneratedName() {
 		seen.Given, seen.memory.NameFromFlag = known.Given, known.memory.NameFromFlag
 	}
 	if follows {

@@ -59,8 +59,10 @@ func (c *Cluster) Diagnose(circumstances diagnosis.Circumstances) {
 	c.Hosts, c.route = found.Hosts, found.Route()
 	if scope := circumstances.Scope; !circumstances.ScopeIsPartial {
 		renewal := advice.Run(advice.Renew)
+		settings := scope.SettingsFor(renewal)
+		settings.Set = slices.DeleteFunc(settings.Set, threshold.IsSetBy)
 		c.memory.NameFromFlag = scope.Cluster != ""
-		c.memory.Access, c.memory.Settings = scope.Access, threshold.Without(renewal.WithSettings(scope.SettingsFor(renewal))).Flags
+		c.memory.Access, c.memory.Settings = scope.Access, renewal.WithSettings(settings).Flags
 		if c.Run != nil && c.Run.Playbook == rollbackPlaybook { // Its variables were meant for that rollback alone.
 			c.memory.Settings = ""
 		}

@@ -83,8 +83,8 @@ func TestIndexIsOnlyACopy(t *testing.T) {
 // TestIndexKeepsEachField notices a private field of a Run that has no place in the index.
 func TestIndexKeepsEachField(t *testing.T) {
 	private := slices.DeleteFunc(reflect.VisibleFields(reflect.TypeFor[Run]()), reflect.StructField.IsExported)
-	const stampAndRun = 2
-	require.Len(t, private, reflect.TypeFor[indexed]().NumField()-stampAndRun)
+	const stampAndRun, joined = 2, 1 // The keys that were joined come from the status, and not from the log.
+	require.Len(t, private, reflect.TypeFor[indexed]().NumField()-stampAndRun+joined)
 }
 
 func TestOpen(t *testing.T) {

@@ -2,7 +2,6 @@ package history
 
 import (
 	"testing"
-	"time"
 
 	"certbook/engine"
 	"certbook/schema"
@@ -94,17 +93,12 @@ func TestResumeRepairsEachRun(t *testing.T) {
 	require.Equal(t, map[string][]string{"one": {"null"}}, r.Done.Done)
 }
 
-// TestOtherDocuments checks what to do if a document or the shipped playbook has changed.
+// TestOtherDocuments names a document or the shipped playbook that has changed.
 func TestOtherDocuments(t *testing.T) {
 	r := &Run{ID: "r1", Origin: engine.Origin{Version: "v1", Documents: map[string]string{"<renew.yaml>": "a", "i.yaml": "b"}}}
 	require.NoError(t, r.CheckDocuments(map[string]string{"<renew.yaml>": "a", "./i.yaml": "b"}, ""))
-	require.EqualError(t, r.CheckDocuments(map[string]string{"<renew.yaml>": "c", "i.yaml": "b"}, " --run-dir runs"), `cannot resume run r1: changed since it was started: the built-in playbook renew
-next: resume it with certbook v1, which started it
-next: or undo it: certbook rollback r1 --run-dir runs
-next: or start a new run with --break-lock, which takes over its locks`)
-	r.Finished = time.Now() // it has released its locks
-	require.EqualError(t, r.CheckDocuments(map[string]string{"<renew.yaml>": "a", "i.yaml": "c"}, ""), `cannot resume run r1: changed since it was started: i.yaml
-next: restore what has changed, and try again
-next: or undo it: certbook rollback r1
-next: or start a new run`)
+	require.EqualError(t, r.CheckDocuments(map[string]string{"<renew.yaml>": "c", "i.yaml": "b"}, ""),
+		"cannot resume run r1: changed since it was started: the built-in playbook renew of certbook v1")
+	require.EqualError(t, r.CheckDocuments(map[string]string{"<renew.yaml>": "a", "i.yaml": "c"}, ""),
+		"cannot resume run r1: changed since it was started: i.yaml")
 }

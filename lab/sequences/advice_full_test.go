@@ -131,6 +131,6 @@ func TestSwitchedOffMasterComesFirst(t *testing.T) {
 	check := c.checkOutput()
 	require.Contains(t, check, start)
 	require.Empty(t, firstAdvice(check), "no run can work")
-	require.Contains(t, c.ask("run", "-i", c.box.Inventory(), "--yes").errors, start)
+	require.Contains(t, c.ask("run", "-i", c.box.Inventory(), "--yes").errors, "next: start m3, then ")
 	require.Contains(t, firstAdvice(c.ask("check", "-i", c.box.Inventory(), "--limit", "!m3").output), " '!m3'")
 }

@@ -53,7 +53,7 @@
 // # Every offer
 //
 // TestEveryOffer also has two clusters on one controller, with inventories in files or on standard input. The cleanup
-// has failed on one. On the other it draws situations: a variable for one run and its rollback, a full disk, --limit, a
+// has failed on one. On the other these situations arise, in a random order: a variable for one run and its rollback, a full disk, --limit, a
 // failed cleanup, a master that is down, and a moved inventory. It then pastes every command that a run, a check or the
 // status has offered, each from the same state. If the words before a command say so, it removes the cause first.
 //
@@ -63,7 +63,7 @@
 //
 // This command tries more seeds:
 //
-//	go test -tags full -timeout 0 -run TestEveryOffer ./lab/sequences -offers 24
+//	go test -tags full -timeout 0 -run TestEveryOffer ./lab/sequences -offers 12
 //
 // # Running a search
 //

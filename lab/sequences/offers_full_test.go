@@ -21,7 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var offerSeeds = flag.Int("offers", 4, "how many seeds TestEveryOffer tries; -first sets the first one")
+var offerSeeds = flag.Int("offers", 2, "how many seeds TestEveryOffer tries; -first sets the first one")
 
 // TestEveryOffer pastes every command that a run, a check or the status offers, each from the same state. doc.go has
 // its rules. Sequences with an odd seed read their inventories from standard input.
@@ -31,8 +31,8 @@ func TestEveryOffer(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(uint64(seed), 2))
 			o := newOperator(t, seed%2 == 1)
-			for i := range 3 {
-				o.follow(situations[(seed+2*i+i*random.IntN(2))%len(situations)], masters[random.IntN(len(masters))])
+			for _, i := range random.Perm(len(situations)) {
+				o.follow(situations[i], masters[random.IntN(len(masters))])
 			}
 		})
 	}

@@ -18,8 +18,8 @@ func TestOnlyTheSameWorkRepeatsItsFlags(t *testing.T) {
 		Settings: func(string) advice.Settings { return advice.Settings{Set: typed} },
 	}
 	require.Equal(t, "certbook run extend-ca -i inv --set restart=manifest", scope.Complete(advice.Run(advice.Extend)).Command())
-	require.Equal(t, "use 'certbook install-timer -i inv --set restart=manifest'",
-		scope.Text(display.English, display.Message("use 'certbook install-timer'")))
+	timer := display.Message("This machine has no timer that renews certificates. To install one, use 'certbook install-timer'.")
+	require.Contains(t, scope.Text(display.English, timer), "'certbook install-timer -i inv --set restart=manifest'")
 
 	earlier := advice.Run(advice.Renew, typed...)
 	earlier.Limit = "m1"

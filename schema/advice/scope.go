@@ -37,9 +37,8 @@ type Settings struct {
 
 // Complete returns the advice with the flags of the scope, in place of those that it had.
 func (s Scope) Complete(a Advice) Advice {
-	// These two commands advise themselves with flags that no scope knows, such as --force or --user.
-	advisesItself := a.Verb == VerbRollback || a.Verb == VerbKubeconfig
-	isComplete := advisesItself && a.Flags != ""
+	// These commands are advised with flags that no scope knows, such as --force, --user or a moved inventory.
+	isComplete := slices.Contains([]Verb{VerbResume, VerbRollback, VerbKubeconfig}, a.Verb) && a.Flags != ""
 	if !a.HasCommand() {
 		return a
 	}

@@ -31,7 +31,7 @@ func TestNamedCommandsAreCompleted(t *testing.T) {
 	require.Contains(t, stderr, own)
 	_, stdout, _ := clitest.Certbook(t, "status", "--run-dir", runs)
 	require.Contains(t, stdout, own)
-	require.Contains(t, stdout, "'sudo certbook install-timer --root "+dir+" --run-dir "+runs+"'")
+	require.NotContains(t, stdout, "install-timer", "the last run has failed")
 
 	const shipped = "sa is no CA; 'certbook run rotate-sa-key' replaces it" // The playbook rotate-ca has this message.
 	require.NoError(t, os.WriteFile(playbook, []byte(strings.Replace(text, own, shipped, 1)), 0o600))

@@ -49,7 +49,7 @@ groups: {masters: {hosts: [m1]}, workers: {hosts: [down, up]}}
 	require.Equal(t, before, files(), "a gate for the masters also holds the workers back")
 
 	said = s.Exits(t, 5, append(run, "--unattended")...)
-	require.Contains(t, said, "next: start down, which cannot be reached\nnext: then finish the run: certbook resume")
+	require.Contains(t, said, "next: start down, then finish the run: certbook resume")
 	require.NotContains(t, said, "etcd's quorum")
 	after := files()
 	require.NotEqual(t, before[0], after[0])

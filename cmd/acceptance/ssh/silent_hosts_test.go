@@ -51,7 +51,7 @@ groups: {masters: {hosts: [m1, m2, m3]}}
 	require.Regexp(t, `(?m)^m1 +ca +UNREADABLE `, stdout)
 	require.Contains(t, stderr, "m2: 127.0.0.1:"+fmt.Sprint(silent.Addr().(*net.TCPAddr).Port)+" accepts connections, but the SSH handshake takes longer than 300ms; check whether sshd hangs there")
 	require.Contains(t, stderr, "m3: expiry: clock: date -u +%s.%N: still running after 1s")
-	require.Contains(t, stderr, "certbook: could not check m2, m3; to check only the other hosts, use --limit '!m2,!m3'")
+	require.Regexp(t, "certbook: could not check m2, m3\nnext: to check only the other hosts: certbook check .* --limit '!m2,!m3'", stderr)
 
 	code, _, stderr = clitest.Certbook(t, "check", "-i", inventory, "--set", "verify_served=false", "--limit", "!m2,!m3")
 	require.Equal(t, 3, code, "as told: %s", stderr)

@@ -134,13 +134,11 @@ func TestCertificateExpiresBeforeTheWindowOpens(t *testing.T) {
 
 	// A step with once has judged the window on m1, and the certificate is on m2.
 	expiry := certs.Expiry{Certificates: []certs.Certificate{{Name: "etcd-peer", NotAfter: "2026-12-25T00:00:00Z"}}}
-	rep := &engine.Report{
-		Hosts: map[string]*engine.HostReport{"m1": {}, "m2": {}},
-		Steps: map[string][]*engine.StepReport{
-			"m1": {{Outputs: inTime.Outputs, Postponed: inTime.Postponed}},
-			"m2": {{Outputs: expiry}},
-		},
-	}
+	var replay engine.Replay
+	replay.Add(engine.Event{Kind: engine.RunStarted, Hosts: []string{"m1", "m2"}})
+	replay.Add(engine.Event{Kind: engine.StepOK, Host: "m1", Step: "window", Message: "not now: " + inTime.Postponed, Until: inTime.Until})
+	rep := replay.Report()
+	rep.Steps["m2"] = []*engine.StepReport{{Outputs: expiry}}
 	reportOtherHosts(rep)
 	require.Empty(t, rep.Hosts["m1"].Findings)
 	require.Len(t, rep.Hosts["m2"].Findings, 1)
