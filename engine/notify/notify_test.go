@@ -125,6 +125,14 @@ func TestOwnBody(t *testing.T) {
 	require.JSONEq(t, `{"text": "*m1: \"größe\" needs attention*\nfirst line\nsecond line", "count": 3, "list": [{"at": "2026-11-24T06:15:04Z", "about": "renewed, findings, warning"}]}`, string(got()[0].body))
 }
 
+func TestTextCannotEndTheCodeBlockOfABody(t *testing.T) {
+	url, got := server(t)
+	failure := message
+	failure.Text = "bad\n```\n[link](x) `````` ``"
+	require.NoError(t, config(t, "- {webhook: %s, body: \"```\\n${text}\\n```\"}", url).Send(t.Context(), failure)[0].Err)
+	require.JSONEq(t, "\"```\\nbad\\n'''\\n[link](x) '''''' ``\\n```\"", string(got()[0].body))
+}
+
 func TestOnlyWhatAChannelWants(t *testing.T) {
 	url, got := server(t)
 	c := config(t, "- {webhook: %s/failed, on: [failed, due]}\n- {webhook: %[1]s/due, on: [due]}\n- {webhook: %[1]s/findings, on: [findings]}", url)

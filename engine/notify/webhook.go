@@ -120,6 +120,8 @@ func (c *Channel) ownBody(m Message) ([]byte, error) {
 // fill returns the channel's own body with each ${NAME} replaced by that field of the message.
 func (c *Channel) fill(m Message, d *schema.Diagnostics) schema.Value {
 	machine, _ := os.Hostname() // "" if unknown
+	// A body for a chat puts the text into a code block. The output of a command must not be able to end that.
+	m.Text = strings.ReplaceAll(m.Text, "```", "'''")
 	fields := map[string]any{
 		"id": m.ID, "time": m.Time.Format(time.RFC3339), "until": m.until().Format(time.RFC3339), "about": strings.Join(m.About, ", "),
 		"severity": m.Severity, "title": m.Title, "text": shorten(m.Text, max(cmp.Or(c.MaxText, defaultMaxText), minMaxText)),

@@ -20,6 +20,7 @@ package display
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 	"unicode"
@@ -32,13 +33,17 @@ import (
 
 // Text replaces characters in s that a terminal would interpret by question marks:
 // control characters other than newlines and tabs, and characters that change the text
-// direction. Use it for text from hosts and documents.
+// direction. Use it for text from hosts and documents. All kinds of spaces, and the joiners of
+// scripts such as Persian, become ordinary spaces.
 func Text(s string) string {
 	return strings.Map(func(r rune) rune {
-		if r != '\n' && r != '\t' && !unicode.IsPrint(r) {
-			return '?'
+		if r == '\n' || r == '\t' || unicode.IsPrint(r) {
+			return r
 		}
-		return r
+		if unicode.In(r, unicode.Zs, unicode.Join_Control) {
+			return ' '
+		}
+		return '?'
 	}, s)
 }
 
@@ -111,10 +116,28 @@ func Errors(errs []error) string {
 // terminals join the parts again when they copy a line that was too long for them.
 //
 // A text may end with a list of commands, as in "run these: 'a ; b'". At any width, each of them gets a line.
+// A command of certbook after a colon is not broken either.
 func Wrap(s string, width, indent int) string {
+	return wrapBefore(proseAndCertbook(), s, width, indent)
+}
+
+// wrapBefore wraps a text. If that would break the command at its end, the command gets a line of its own instead.
+// The pattern captures the prose and the command.
+func wrapBefore(pattern *regexp.Regexp, s string, width, indent int) string {
+	wrapped := wrapWords(s, width, indent)
+	if wrapped == s {
+		return s
+	}
+	if parts := pattern.FindStringSubmatch(s); parts != nil {
+		return wrapWords(parts[1], width, indent) + "\n" + strings.Repeat(" ", indent) + parts[2]
+	}
+	return wrapped
+}
+
+func wrapWords(s string, width, indent int) string {
 	if prose, commands := cutCommandList(s); commands != nil {
 		newLine := "\n" + strings.Repeat(" ", indent)
-		return Wrap(prose, width, indent) + newLine + strings.Join(commands, newLine)
+		return wrapWords(prose, width, indent) + newLine + strings.Join(commands, newLine)
 	}
 	if width <= 0 {
 		return s
@@ -139,16 +162,12 @@ func Wrap(s string, width, indent int) string {
 }
 
 // Fix wraps what to do about a problem. This is prose with commands in single quotes, or a command, or prose that
-// ends with a colon and a command of certbook. A command is never broken, so that it can be copied.
+// ends with a colon and a command. A command is never broken, so that it can be copied.
 func Fix(s string, width, indent int) string {
 	if IsCommand(s) {
 		return s
 	}
-	wrapped := Wrap(s, width, indent)
-	if parts := proseAndCommand().FindStringSubmatch(s); parts != nil && wrapped != s {
-		return Wrap(parts[1], width, indent) + "\n" + strings.Repeat(" ", indent) + parts[2]
-	}
-	return wrapped
+	return wrapBefore(proseAndCommand(), s, width, indent)
 }
 
 // IsCommand reports whether what to do about a problem is only a command.
@@ -166,11 +185,17 @@ func Labeled(label, command string, width int) string {
 // typedProgram matches the ways in which a command starts Certbook, with or without sudo and a path.
 const typedProgram = `(?:sudo (?:\\ |\S)*certbook\S*|(?:\./|\S*bin/)?certbook)`
 
-// command matches a fix that is only a command.
-var command = lazy.Regexp(`^(` + typedProgram + `|cp|etcdctl|kubeadm|kubectl|mkdir|mv|rm|systemctl|\{) `)
+// anyProgram matches the beginning of each command that a message suggests without quotes.
+const anyProgram = `(?:` + typedProgram + `|cp|etcdctl|kubeadm|kubectl|mkdir|mv|rm|systemctl|\{) `
 
-// proseAndCommand captures the two parts of a fix that ends with a command of certbook.
-var proseAndCommand = lazy.Regexp(`(?s)^(.*?:) (` + typedProgram + ` .*)`)
+// command matches a fix that is only a command.
+var command = lazy.Regexp(`^` + anyProgram)
+
+// proseAndCommand captures the two parts of a fix that ends with a command.
+var proseAndCommand = lazy.Regexp(`(?s)^(.*?:) ((?:sudo )?` + anyProgram + `.*)`)
+
+// proseAndCertbook is like proseAndCommand, but only for Certbook. An error may name another program before its cause.
+var proseAndCertbook = lazy.Regexp(`^(.*?:) (` + typedProgram + ` [a-z].*)$`)
 
 // unbroken matches a quoted command or a word.
 var unbroken = lazy.Regexp(`\(?'[^'\s][^'\n]*'\S*|\S+`)

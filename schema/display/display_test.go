@@ -65,3 +65,14 @@ func TestWrapGivesEachCommandOfAListALine(t *testing.T) {
 		require.Equal(t, text, Wrap(text, 0, 2))
 	}
 }
+
+func TestAllKindsOfSpacesAreSpaces(t *testing.T) {
+	require.Equal(t, "a b c d e?f", Text("a\u00a0b\u3000c\u200cd\u202fe\u2028f"))
+}
+
+func TestWrapBreaksNoCommandAfterAColon(t *testing.T) {
+	require.Equal(t, "undo them, then say\n  so:\n  certbook rollback R --done m1/a",
+		Wrap("undo them, then say so: certbook rollback R --done m1/a", 22, 2))
+	require.Equal(t, "make room:\n  sudo rm -r /var/backups/old", Fix("make room: sudo rm -r /var/backups/old", 22, 2))
+	require.Equal(t, "renew: kubeadm has\n  failed here", Wrap("renew: kubeadm has failed here", 22, 2))
+}
