@@ -330,6 +330,7 @@ type Cost struct {
 	Stops string        // the service that is down meanwhile
 
 	Restores string // the service that is down until the change is made
+	Delay    string // a sentence that says why it takes longer than usual, or ""
 }
 
 // pruner is an action that removes old versions of files on the controller, which the engine cannot reach.

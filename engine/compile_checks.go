@@ -135,7 +135,8 @@ func (c unusedCheck) isForOtherPlaybook(name string) bool {
 
 // advice returns the end of the error about an unused variable.
 func (c unusedCheck) advice(name string) string {
-	return cmp.Or(schema.Suggest(name, c.declared), "; remove it")
+	firstWord := name[:strings.Index(name, "_")+1] // Whoever writes backup_dir is looking for backup_root.
+	return cmp.Or(schema.Suggest(name, c.declared), schema.Suggest(firstWord, c.declared), "; remove it")
 }
 
 // warnIfFormer reports whether an earlier release had the variable. Setting it is then only worth a warning.

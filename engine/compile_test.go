@@ -181,6 +181,10 @@ func TestMisspelledVariables(t *testing.T) {
 	_, err := c.Compile()
 	require.Equal(t, []string{`site.yaml:3:21 variable "renew_befor" is not used; did you mean "renew_before"?`, `site.yaml:3:34 variable "region" is not used; remove it`}, complaints(t, err))
 
+	c.Overlays[len(c.Overlays)-1] = overlay(t, "vars: {renew_threshold: 60d}")
+	_, err = c.Compile()
+	require.ErrorContains(t, err, `variable "renew_threshold" is not used; did you mean "renew_before"?`)
+
 	c = compiler(t, "vars: {renew_before: 30d}\n"+one("  - {id: a, action: look, when: vars.renew_befor == '60d'}\n"))
 	c.Overlays = append(c.Overlays, overlay(t, "vars: {renew_befor: 60d}"))
 	_, err = c.Compile()

@@ -71,6 +71,7 @@ type Event struct {
 	Printed   string         `json:"printed,omitempty"`  // at the end of a step: the text that it shows, such as the output of a command
 	Findings  []Finding      `json:"findings,omitempty"`
 	Argv      string         `json:"argv,omitempty"`   // of a command, secrets masked
+	Effect    string         `json:"effect,omitempty"` // it "reads" or "changes" its host; Message has its purpose, see Command.Purpose
 	Code      int            `json:"code,omitempty"`   // its exit status
 	Path      string         `json:"path,omitempty"`   // of a written file
 	Before    string         `json:"before,omitempty"` // SHA-256 of the old content, "-" if there was no file

@@ -158,6 +158,7 @@ func (r *Replay) complete(rep *Report) {
 			host.Outcome = own.Outcome
 			host.Err = own.Err
 			host.Unreachable = own.Unreachable
+			host.WithoutUndo, host.FailedUndo = own.WithoutUndo, own.FailedUndo
 		}
 		rep.Hosts[name] = host
 		rep.Steps[name] = h.stepReports()

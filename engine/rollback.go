@@ -126,6 +126,7 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState, 
 	for _, a := range h.applied {
 		if runOf(a).rollbackOf(a) == NotReverted {
 			left = append(left, fmt.Sprintf("%s (%s%s)", a.step.ID, a.step.Action, onMachine(a.step.On)))
+			h.withoutUndo = append(h.withoutUndo, a.step.ID)
 		}
 	}
 	if len(left) > 0 {
@@ -331,6 +332,9 @@ func (s *stepRun) endRevert(err error) {
 	e.Kind = RevertFailed
 	e.Error = err.Error()
 	e.Kept = isKept(err)
+	if !e.Kept {
+		s.h.failedUndo = append(s.h.failedUndo, s.step.ID)
+	}
 	if onlyThisStep { // The host does not fail, so only a finding can tell the user.
 		e.Findings = []Finding{{
 			What: display.Message("what step %s had changed before it failed could not be undone: %v", s.step.ID, err),

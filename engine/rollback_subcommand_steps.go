@@ -120,6 +120,7 @@ func (a remainsAction) Check(context.Context, Probe) (Result, error) {
 			continue
 		}
 		left = append(left, step.String())
+		s.h.failedUndo = append(s.h.failedUndo, step.Step)
 		doneFlags = append(doneFlags, "--done", step.Host+"/"+step.Step)
 		hasFailedUndo = hasFailedUndo || step.undoneBy != ""
 		if step.whyNot != nil {

@@ -35,6 +35,8 @@ type hostState struct {
 
 	firstStates map[string]map[string]string // by step: see stateKeeper
 
+	withoutUndo, failedUndo []string // see HostReport
+
 	outcome    Outcome
 	err        error
 	dirty      bool // Something was changed and not reverted.

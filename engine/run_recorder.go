@@ -28,11 +28,12 @@ type recorder struct {
 func (s *stepRun) recorder() *recorder { return &recorder{Host: s.machine().conn, s: s} }
 
 // command runs a command with the run's secrets masked in its output, and logs it.
-func (r *recorder) command(c Command, run func(Command) (Output, error)) (Output, error) {
+func (r *recorder) command(c Command, effect string, run func(Command) (Output, error)) (Output, error) {
 	started := r.s.Now()
 	c.Mask = slices.Concat(c.Mask, r.s.secrets.masks())
 	out, err := run(c)
 	e := Event{Kind: CommandRun, Argv: c.Line(), Code: out.Code, Attempt: r.s.attempt, Millis: r.s.Now().Sub(started).Milliseconds()}
+	e.Effect, e.Message = effect, mask(c.Purpose, c.Mask)
 	if err = maskError(err, c.Mask); err != nil {
 		e.Error = err.Error()
 	}
@@ -53,7 +54,7 @@ func maskError(err error, secrets []string) error {
 
 // Query implements Probe.
 func (r *recorder) Query(ctx context.Context, c Command) (Output, error) {
-	return r.command(c, func(c Command) (Output, error) { return r.Host.Query(ctx, c) })
+	return r.command(c, "reads", func(c Command) (Output, error) { return r.Host.Query(ctx, c) })
 }
 
 // Exec implements Host.
@@ -61,7 +62,7 @@ func (r *recorder) Exec(ctx context.Context, c Command) (Output, error) {
 	if err := r.checkLock(ctx); err != nil {
 		return Output{Code: -1}, err
 	}
-	return r.command(c, func(c Command) (Output, error) { return r.Host.Exec(ctx, c) })
+	return r.command(c, "changes", func(c Command) (Output, error) { return r.Host.Exec(ctx, c) })
 }
 
 // WriteFile implements Host.

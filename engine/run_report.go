@@ -69,6 +69,10 @@ type HostReport struct {
 	Outdated    bool      // evidence from before the operation may no longer be true
 	Unchecked   []string  // other masters of its cluster, whose files were not checked
 
+	// These have the IDs of the steps that a rollback has left for a person to undo. Logs do not have them.
+	WithoutUndo []string // They have no undo.
+	FailedUndo  []string // Their undo has failed, or 'certbook rollback' could not undo them.
+
 	UncheckedWorkers map[string]string // why workers of the inventory could not be checked, by name; on one master only
 }
 
@@ -185,6 +189,7 @@ func (x *execution) addHosts(rep *Report) {
 			h.outcome = OutcomeUnchanged
 		}
 		rep.Hosts[name] = &HostReport{Outcome: h.outcome, Err: h.err, Findings: h.openFindings(), Unreachable: h.dialErr != nil, Due: h.due}
+		rep.Hosts[name].WithoutUndo, rep.Hosts[name].FailedUndo = h.withoutUndo, h.failedUndo
 		rep.Steps[name] = h.reports
 	}
 }

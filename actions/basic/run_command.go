@@ -266,15 +266,27 @@ func (a *RunCommand) run(ctx context.Context, exec func(context.Context, engine.
 	case evalErr != nil:
 		return fmt.Errorf("failed_when: %v", evalErr)
 	case failed && err != nil:
+		exit.Command = shortened(exit.Command)
 		return err
 	case failed:
-		return &engine.ExitError{Command: a.command().String(), Code: out.Code, Stderr: fmt.Sprintf("failed_when %q is true", a.FailedWhen)}
+		return &engine.ExitError{Command: shortened(a.command().String()), Code: out.Code, Stderr: fmt.Sprintf("failed_when %q is true", a.FailedWhen)}
 	}
 	a.result.Changed, evalErr = a.judge(a.ChangedWhen, out)
 	if evalErr != nil {
 		return fmt.Errorf("changed_when: %v", evalErr)
 	}
 	return nil
+}
+
+// shortened returns the command line for an error. A script would push the cause off the screen, so only its program
+// is named. The error begins with the ID of the step, and the audit log has the whole command.
+func shortened(line string) string {
+	const longest = 120
+	if len(line) <= longest && !strings.Contains(line, "\n") {
+		return line
+	}
+	program, _, _ := strings.Cut(line, " ")
+	return program + " ..."
 }
 
 // logsOutput reports whether the log and the report get the outputs.

@@ -123,7 +123,7 @@ func (s *Stash) note(ctx context.Context, h engine.Host, files ...string) error 
 
 // Prepare creates and marks the run's directory, the parent of Dir.
 func (s *Stash) Prepare(ctx context.Context, h engine.Host) error {
-	if _, err := h.Exec(ctx, engine.Script("create it", prepareScript, h.Path(path.Dir(s.Dir)))); err != nil {
+	if _, err := h.Exec(ctx, engine.Script("create "+path.Dir(s.Dir), prepareScript, h.Path(path.Dir(s.Dir)))); err != nil {
 		return fmt.Errorf("directory for replaced files: %w", err)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"certbook/actions/kube/cri"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // What differs from the restart that node.RestartCost is measured for; see docs/development/lab.md.
@@ -35,6 +36,7 @@ func (a *RestartContainer) cost(ctx context.Context, p engine.Probe, c node.Cont
 	if running.Attempt > 0 && !moved {
 		if now, err := p.Now(ctx); err == nil && now.Sub(running.StartedAt) < backOffFor {
 			cost.Takes += backOff
+			cost.Delay = display.Message("The kubelet delays containers that were restarted in the last ten minutes.")
 		}
 	}
 	return cost

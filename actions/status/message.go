@@ -219,7 +219,7 @@ func outcome(o engine.Outcome) string {
 	text, known := map[engine.Outcome]string{
 		engine.OutcomeUnchanged: "failed, nothing was changed",
 		engine.OutcomeReverted:  "failed, all changes were rolled back",
-		engine.OutcomePartial:   "failed, needs manual attention",
+		engine.OutcomePartial:   report.Outcome(engine.OutcomePartial),
 		CutOff:                  display.Message("killed"),
 	}[o]
 	if !known {

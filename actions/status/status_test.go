@@ -164,7 +164,7 @@ m2: node w1 is lost: its kubelet was last seen 4m ago
 	_, _, m = save(t, s, rep, inventory, now.Add(time.Hour))
 	require.Equal(t, []string{notify.Failed, notify.Due}, m.About)
 	require.Equal(t, "critical", m.Severity)
-	require.Equal(t, `renew on m1, m2: failed, needs manual attention
+	require.Equal(t, `renew on m1, m2: failed, some changes remain
 
 m1: renew: disk full
 m2: stopped

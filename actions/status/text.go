@@ -244,11 +244,11 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		line(label, l.Text(strings.TrimSpace(problem)))
 	}
 	for _, next := range c.Next {
-		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Line(l.Text(next)))
+		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Fix(display.Line(l.Text(next)), width, 16))
 	}
 	if drop := c.commandToDrop(now); drop != "" {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("if retired"), 13),
-			display.Line(l.Say("drop it from the status: %s", drop)))
+			display.Fix(display.Line(l.Say("drop it from the status: %s", drop)), width, 16))
 	}
 }
 

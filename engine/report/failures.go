@@ -1,6 +1,7 @@
 package report
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -48,15 +49,35 @@ func failures(rep *engine.Report, isWanted func(host string) bool) (list []strin
 		if text = rest; !isWanted(name) {
 			continue
 		}
-		if hosts[err.Error()] == nil {
-			order = append(order, err.Error())
+		failure := withEndOfOutput(err)
+		if hosts[failure] == nil {
+			order = append(order, failure)
 		}
-		hosts[err.Error()] = append(hosts[err.Error()], name)
+		hosts[failure] = append(hosts[failure], name)
 	}
 	for _, failure := range order {
 		list = append(list, display.Names(hosts[failure], mostHosts)+": "+failure)
 	}
 	return list, text
+}
+
+// withEndOfOutput returns the text of an error. Of the output of a command it keeps only the end, so that the error and
+// the next step fit on one screen.
+func withEndOfOutput(err error) string {
+	const mostLines, mostCharacters = 6, 480
+	exit, isCommand := errors.AsType[*engine.ExitError](err)
+	if !isCommand {
+		return err.Error()
+	}
+	lines := strings.Split(exit.Stderr, "\n")
+	characters := []rune(strings.Join(lines[max(0, len(lines)-mostLines):], "\n"))
+	end := string(characters[max(0, len(characters)-mostCharacters):])
+	if len(end) >= len(exit.Stderr) {
+		return err.Error()
+	}
+	note := display.Message("the output ends as follows, and 'certbook audit show' has more")
+	// The output is indented in the error of a host, so that none of its lines looks like advice.
+	return strings.Replace(err.Error(), display.Indent(exit.Stderr), display.Indent(note+":\n"+display.Verbatim(end)), 1)
 }
 
 // cutLine removes one or several whole lines from a text.

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // writeHostStates writes how a run that has not succeeded has left each host. Hosts in the same state share a line.
@@ -20,7 +22,7 @@ func writeHostStates(w io.Writer, rep *engine.Report, s Style) {
 		hosts[text] = append(hosts[text], host)
 	}
 	for _, text := range order {
-		fmt.Fprintf(w, "%s: %s\n", s.Names(hosts[text], mostNames), text)
+		fmt.Fprintln(w, display.Wrap(s.Names(hosts[text], mostNames)+": "+text, s.Width, 2))
 	}
 }
 
@@ -37,10 +39,56 @@ func hostState(rep *engine.Report, host string, s Style) string {
 		return s.outcome(engine.OutcomeNotReached)
 	case isCutShort:
 		return s.paint(yellow, progress(steps, s))
-	case h.Outcome == engine.OutcomePartial && slices.ContainsFunc(steps, hasRenewed):
-		return s.outcome(h.Outcome) + s.Say("; ") + progress(steps, s)
+	case h.Outcome == engine.OutcomePartial:
+		return s.paint(red, strings.Join(append([]string{progress(steps, s)}, whatIsLeft(h, steps, s)...), s.Say("; ")))
 	}
 	return s.outcome(h.Outcome)
+}
+
+// whereItFailed is the headline for a run that has failed and has left changes, be it only those of hosts that are done.
+func whereItFailed(rep *engine.Report) string {
+	failed := slices.DeleteFunc(slices.Clone(rep.Order), func(host string) bool { return rep.Hosts[host].Err == nil })
+	switch {
+	case len(failed) == 0: // The fault is not on a host, as when the log cannot be written.
+		return Outcome(rep.Outcome)
+	case len(failed) == 1 && rep.Hosts[failed[0]].Outcome == engine.OutcomeReverted:
+		return display.Message("failed on %s, which was rolled back", display.Line(failed[0]))
+	}
+	return display.Message("failed on %s", display.Line(display.Names(failed, mostNames)))
+}
+
+// whatIsLeft says why a host that has failed is not as it was before. It only asks for manual attention if a person
+// has something to undo. Nobody knows whether a command that has failed has changed anything.
+func whatIsLeft(h *engine.HostReport, steps []*engine.StepReport, s Style) []string {
+	name := func(id string) string {
+		if slices.ContainsFunc(steps, func(step *engine.StepReport) bool { return step.ID == id && step.FromOverlay }) {
+			return s.Say("hook %s", display.Line(id))
+		}
+		return s.Say("step %s", display.Line(id))
+	}
+	var failed, remarks, toUndo []string
+	for _, step := range steps {
+		if step.Status == engine.StatusFailed && !step.Tolerated {
+			failed = append(failed, step.ID)
+		}
+	}
+	for _, id := range h.WithoutUndo {
+		if slices.Contains(failed, id) {
+			remarks = append(remarks, s.Say("%s failed and has no undo", name(id)))
+		} else {
+			toUndo = append(toUndo, s.Say("%s has no undo", name(id)))
+		}
+	}
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(h.FailedUndo))) {
+		toUndo = append(toUndo, s.Say("%s could not be rolled back", name(id)))
+	}
+	if len(toUndo) > 0 {
+		return append(remarks, s.Say("needs manual attention: %s", strings.Join(toUndo, ", ")))
+	}
+	if len(remarks) == 0 && len(failed) > 0 {
+		return []string{s.Say("failed at %s", name(failed[len(failed)-1]))}
+	}
+	return remarks
 }
 
 // progress says how far a run has come on a host that it has changed and not finished.
@@ -52,7 +100,21 @@ func progress(steps []*engine.StepReport, s Style) string {
 	hasVerified := func(step *engine.StepReport) bool {
 		return step.Effect == engine.Reads && step.Status == engine.StatusOK && len(step.Done) > 0 && !step.Discarded
 	}
+	isRestored := func(step *engine.StepReport) bool {
+		return step.Role == engine.RoleRenewsDue && step.Status == engine.StatusReverted
+	}
+	hasUndoneRun := func(step *engine.StepReport) bool {
+		return step.Role == engine.RoleUndoesRun && step.Status != engine.StatusFailed
+	}
+	changes := slices.DeleteFunc(slices.Clone(steps), func(step *engine.StepReport) bool { return !mayHaveChangedHost(step) })
+	isMoreThanBackup := func(step *engine.StepReport) bool { return len(step.Done) == 0 || step.Done[0].Backup == "" }
 	switch {
+	case renewal < 0 && slices.ContainsFunc(steps, isRestored):
+		return s.Say("certificates restored")
+	case slices.ContainsFunc(steps, hasUndoneRun):
+		return s.Say("files restored")
+	case len(changes) > 0 && !slices.ContainsFunc(changes, isMoreThanBackup):
+		return s.Say("backed up, not renewed")
 	case renewal < 0:
 		return s.Say("partly changed")
 	case slices.ContainsFunc(steps[renewal:], hasVerified):

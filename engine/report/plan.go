@@ -20,7 +20,7 @@ func Plan(w io.Writer, rep *engine.Report, s Style) {
 		return
 	}
 	p := readPlan(rep, s)
-	fmt.Fprintln(w, s.paint(bold, broken(display.Wrap(p.summary(), s.Width, 0))))
+	p.writeSummary(w)
 	p.writeUnreachable(w, s)
 	if len(p.plays) < 2 {
 		p.writeRows(w, "", p.rows, s)
@@ -44,6 +44,13 @@ func Plan(w io.Writer, rep *engine.Report, s Style) {
 		fmt.Fprintln(w)
 	}
 	Findings(w, rep, s)
+}
+
+// Summary writes the sentences with which [Plan] begins: what a run would do, and what that costs.
+func Summary(w io.Writer, rep *engine.Report, s Style) { readPlan(rep, s).writeSummary(w) }
+
+func (p *planned) writeSummary(w io.Writer) {
+	fmt.Fprintln(w, p.paint(bold, broken(display.Wrap(p.summary(), p.Width, 0))))
 }
 
 // Planned returns what a run would change: in a few sentences, and each change once for all hosts
@@ -205,7 +212,7 @@ func removalOf(s *engine.StepReport) []*row {
 	if len(s.Removed) == 0 {
 		return nil
 	}
-	why := display.Message("beyond keep_for or keep_backups")
+	why := display.Message("only the last runs are kept (keep_backups), and only for a time (keep_for)")
 	return []*row{{step: s, verb: display.Message("remove"), object: oldBackup, subjects: s.Removed, why: why}}
 }
 

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,11 +50,12 @@ func pace(play engine.PlayReport) string {
 // changes tell.
 func (p *planned) costs() []string {
 	gaps := p.gaps()
-	var services []string
+	var services, delays []string
 	down := map[string][]string{} // by service: the hosts on which it is down meanwhile
 	failed := p.failed()
 	for _, host := range p.hosts {
 		for _, c := range p.changes(host) {
+			delays = append(delays, p.Text(c.Cost.Delay))
 			service := cmp.Or(c.Cost.Stops, c.Cost.Keeps)
 			if service != "" && !slices.Contains(services, service) {
 				services = append(services, service)
@@ -87,13 +89,15 @@ func (p *planned) costs() []string {
 	}
 	switch {
 	case gaps.isTimeUnknown:
+		return texts
 	case len(gaps.untimed) > 0:
 		texts = append(texts,
 			p.Say("This takes about %s, plus the time for %s.", p.about(p.takes()), p.steps(gaps.untimed)))
 	default:
 		texts = append(texts, p.Say("This takes about %s.", p.about(p.takes())))
 	}
-	return texts
+	delays = slices.DeleteFunc(delays, func(delay string) bool { return delay == "" })
+	return append(texts, slices.Compact(delays)...)
 }
 
 // gaps is what the estimates of a plan do not cover.
@@ -131,7 +135,7 @@ func (g *gaps) add(s *engine.StepReport) {
 		if (lacksTime || mayWaitLater) && !slices.Contains(g.untimed, s.ID) {
 			g.untimed = append(g.untimed, s.ID)
 		}
-		if lacksCost && changesHost(s) && !slices.Contains(g.mayStop, s.ID) {
+		if lacksCost && mayStopServices(s) && !slices.Contains(g.mayStop, s.ID) {
 			g.mayStop = append(g.mayStop, s.ID)
 		}
 	case slices.Contains(g.mayStop, s.DependsOn), slices.Contains(g.consequences, s.DependsOn):
@@ -142,6 +146,14 @@ func (g *gaps) add(s *engine.StepReport) {
 		g.isTimeUnknown = g.isTimeUnknown || lacksTime
 		g.isDowntimeUnknown = g.isDowntimeUnknown || lacksCost
 	}
+}
+
+// mayStopServices reports whether a user's step may stop a service. To write a file stops nothing, unless it is
+// the manifest of a static pod. A plan may not know yet which file it is.
+func mayStopServices(s *engine.StepReport) bool {
+	file := cmp.Or(s.Subject, subjects(s.Changes))
+	isHarmlessFile := s.Object == "file" && path.IsAbs(file) && !strings.Contains(file, "/manifests")
+	return changesHost(s) && !isHarmlessFile
 }
 
 // steps names some steps in a sentence.

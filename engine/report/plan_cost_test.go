@@ -1,6 +1,7 @@
 package report_test
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -44,4 +45,34 @@ func TestEstimatesNameTheHooksThatTheyLeaveOut(t *testing.T) {
 
 	summary, _ = report.Planned(onOneMaster(renew, &engine.StepReport{ID: "restart", Status: engine.StatusPending}))
 	require.Equal(t, "m1: renew apiserver.", summary, "the playbook's own restart is not known")
+}
+
+func TestOnlyAManifestIsAFileThatMayStopTheAPI(t *testing.T) {
+	renew := &engine.StepReport{ID: "renew", Verb: "renew", Status: engine.StatusPlanned}
+	renew.Changes = []engine.Change{{Subject: "apiserver", Cost: api(time.Second)}}
+	for file, want := range map[string]string{
+		"/etc/motd": "The API stays up.",
+		"/etc/kubernetes/manifests/kube-apiserver.yaml": "unless it is stopped by step ours.",
+		"": "unless it is stopped by step ours.",
+	} {
+		hook := &engine.StepReport{ID: "ours", FromOverlay: true, Object: "file", Status: engine.StatusPending, Subject: file}
+		summary, _ := report.Planned(onOneMaster(renew, hook))
+		require.Contains(t, summary, want)
+	}
+}
+
+func TestEstimateSaysOnceWhyItIsLonger(t *testing.T) {
+	restart := &engine.StepReport{ID: "restart", Verb: "restart", Status: engine.StatusPlanned}
+	delayed := engine.Cost{Takes: 20 * time.Second, Delay: "The kubelet waits."}
+	restart.Changes = []engine.Change{{Subject: "a", Cost: delayed}, {Subject: "b", Cost: api(time.Second)}, {Subject: "c", Cost: delayed}}
+	summary, _ := report.Planned(onOneMaster(restart))
+	require.Regexp(t, `This takes about 50 seconds. The kubelet waits.$`, summary)
+}
+
+func TestPlanKeepsTheLinesOfAScript(t *testing.T) {
+	hook := &engine.StepReport{ID: "ours", Verb: "run", Object: "command", Status: engine.StatusPlanned}
+	hook.Changes = []engine.Change{{Subject: "sh -c 'true\nfalse'"}}
+	var out bytes.Buffer
+	report.Plan(&out, onOneMaster(hook), report.Style{Width: 80})
+	require.Contains(t, out.String(), "  run  sh -c 'true\n         false'\n")
 }

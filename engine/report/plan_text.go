@@ -178,6 +178,9 @@ func (p *planned) text(r *row) string {
 	isLong := len(strings.Join(r.subjects, "")) > longList
 	for i, subject := range r.subjects {
 		subjects[i] = unbroken(subject)
+		if r.step.Object == "command" { // A script would mean something else without its line breaks.
+			subjects[i] = strings.NewReplacer(" ", glue, "\t", glue, "\n", lineBreak).Replace(display.Text(subject))
+		}
 		if isLong && i > 0 && path.IsAbs(subject) && path.Dir(subject) == path.Dir(r.subjects[i-1]) {
 			subjects[i] = unbroken(path.Base(subject)) // The file before it has named the directory.
 		}
@@ -222,18 +225,22 @@ func (p *planned) writeRow(w io.Writer, r *row, width int, s Style) {
 	default:
 		verb = s.paint(yellow, verb)
 	}
-	fmt.Fprintf(w, "  %s  %s\n", verb, broken(display.Wrap(p.text(r), s.Width, width+4)))
+	text := strings.ReplaceAll(display.Wrap(p.text(r), s.Width, width+4), lineBreak, "\n"+strings.Repeat(" ", width+6))
+	fmt.Fprintf(w, "  %s  %s\n", verb, broken(text))
 }
 
 // glue stands for a space at which a line is not broken. It cannot occur in text from hosts,
 // from which display.Line removes control characters.
 const glue = "\x00"
 
+// lineBreak likewise stands for the end of a line within a command.
+const lineBreak = "\x01"
+
 // unbroken returns a text that stays on one line when it is wrapped, such as a command.
 func unbroken(text string) string { return strings.ReplaceAll(display.Line(text), " ", glue) }
 
 // broken returns a wrapped text with its spaces.
-func broken(text string) string { return strings.ReplaceAll(text, glue, " ") }
+func broken(text string) string { return strings.NewReplacer(glue, " ", lineBreak, " ").Replace(text) }
 
 // writeDirectories says where on the hosts a run writes files.
 func writeDirectories(w io.Writer, rep *engine.Report, s Style) {

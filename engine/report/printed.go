@@ -49,8 +49,10 @@ func writePrinted(w io.Writer, rep *engine.Report, s Style) {
 
 // asPrinted returns a user's text for the end of a line, after a separator. It is neither wrapped nor translated.
 // Several lines are indented below, so that none of them looks like one of Certbook.
-func asPrinted(separator, text string) string {
-	const newLine = "\n      "
+func asPrinted(separator, text string) string { return asPrintedAt(detailIndent, separator, text) }
+
+func asPrintedAt(indent int, separator, text string) string {
+	newLine := "\n" + strings.Repeat(" ", indent)
 	if strings.Contains(text, "\n") {
 		separator = newLine
 	}

@@ -7,6 +7,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -62,6 +63,7 @@ type Progress struct {
 type shownProgress struct {
 	changing   map[string]string // by host and step: the subject that the step is changing
 	said       map[string]string // by step: the latest error that was shown
+	scripts    []string          // Their numbers begin with 1.
 	hasChanges bool              // A step has begun to change something.
 }
 
@@ -76,84 +78,33 @@ func inBrief(k engine.Kind) bool {
 
 // Emit writes the line for an event, if it has one.
 func (p *Progress) Emit(e engine.Event) {
+	if p.shown == nil {
+		p.shown = &shownProgress{changing: map[string]string{}, said: map[string]string{}}
+	}
 	if !p.Verbose && !p.Times {
 		e = p.withoutRepetition(e)
 	}
 	if p.Brief && !inBrief(e.Kind) {
 		e = engine.Event{Time: e.Time, Host: e.Host, Step: e.Step, Warnings: e.Warnings, Printed: e.Printed}
 	}
-	switch e.Kind {
-	case engine.RunStarted:
+	isOnlyForVerbose := slices.Contains([]engine.Kind{engine.StepSkipped, engine.CommandRun, engine.FileWritten}, e.Kind)
+	switch color, word, detail := wordsFor(e); {
+	case isOnlyForVerbose && !p.Verbose && !e.Disabled:
+	case e.Kind == engine.RunStarted:
 		for _, h := range e.Hosts {
 			p.width = max(p.width, len(h))
 		}
-		verb := "run"
-		if e.Origin != nil && e.Origin.Plan {
-			verb = "plan"
-		}
 		if e.Origin != nil {
-			p.printf(e, "%s %s of %s on %s\n", verb, display.Line(e.Run), display.Line(e.Origin.Playbook), display.Count(len(e.Hosts), "host"))
+			p.printf(e, "%s %s of %s on %s\n", runOrPlan(e.Origin), display.Line(e.Run), display.Line(e.Origin.Playbook), display.Count(len(e.Hosts), "host"))
 		}
-	case engine.PlayStarted:
-		if len(e.Hosts) > 0 {
-			p.printf(e, "%s\n", p.paint(dim, "play "+display.Line(e.Play+" on "+strings.Join(e.Hosts, ", "))))
-		}
-	case engine.HostUnreachable:
-		p.step(e, red, "failed", e.Error)
-	case engine.HostLocked:
-		p.step(e, red, "locked", e.Error)
-	case engine.LockTakenOver:
-		p.step(e, yellow, "lock taken over", e.Message)
-	case engine.LockLost:
-		p.step(e, red, "lock lost", e.Error)
-	case engine.StepOK:
-		if e.Printed == "" {
-			p.step(e, "", "ok", e.Message)
-		}
-	case engine.StepSkipped:
-		if p.Verbose || e.Disabled {
-			p.step(e, dim, "skipped", e.Message)
-		}
-	case engine.StepPending:
-		p.step(e, dim, "pending", e.Message)
-	case engine.StepPlanned:
-		p.step(e, yellow, "would change", summary(e.Changes))
-	case engine.StepIntent:
-		p.step(e, dim, "changing", summary(e.Changes))
-	case engine.StepChanged:
-		p.step(e, green, "changed", took(e))
-	case engine.StepWaiting:
-		p.step(e, dim, "waiting", e.Message)
-	case engine.StepRetry:
-		p.step(e, yellow, "retry", strings.TrimSuffix(e.Message+": "+e.Error, ": "))
-	case engine.StepFailed:
-		if e.Tolerated {
-			p.step(e, yellow, "failed", strings.TrimPrefix(e.Error+"; the run continues", "; "))
-			break
-		}
-		if e.Waits {
-			p.step(e, yellow, notNow, e.Error)
-			break
-		}
-		p.step(e, red, "failed", e.Error)
-	case engine.StepReverted:
-		p.step(e, yellow, "reverted", took(e))
-	case engine.RevertFailed:
-		if e.Kept {
-			p.step(e, yellow, "kept", e.Error)
-			break
-		}
-		p.step(e, red, "revert failed", e.Error)
-	case engine.Interrupted:
-		p.printf(e, "%s\n", p.paint(yellow, "interrupted: "+display.Line(e.Message)))
-	case engine.CommandRun:
-		if p.Verbose {
-			p.step(e, dim, fmt.Sprintf("exit %d", e.Code), e.Argv)
-		}
-	case engine.FileWritten:
-		if p.Verbose {
-			p.step(e, dim, "wrote", e.Path)
-		}
+	case e.Kind == engine.PlayStarted && len(e.Hosts) > 0:
+		p.printf(e, "%s\n", p.paint(dim, "play "+display.Line(e.Play+" on "+strings.Join(e.Hosts, ", "))))
+	case e.Kind == engine.Interrupted:
+		p.printf(e, "%s\n", p.paint(color, word+": "+display.Line(detail)))
+	case e.Kind == engine.CommandRun:
+		p.command(e)
+	case word != "":
+		p.step(e, color, word, detail)
 	}
 	if e.Printed != "" {
 		p.printf(e, "%sprinted%s\n", p.prefix(e), asPrinted("  ", e.Printed))
@@ -163,12 +114,68 @@ func (p *Progress) Emit(e engine.Event) {
 	}
 }
 
+func runOrPlan(origin *engine.Origin) string {
+	if origin.Plan {
+		return "plan"
+	}
+	return "run"
+}
+
+// wordsFor says what has happened to a step or a host. The word is "" if the event needs no line.
+func wordsFor(e engine.Event) (color, word, detail string) {
+	switch e.Kind {
+	case engine.HostUnreachable:
+		return red, "failed", e.Error
+	case engine.HostLocked:
+		return red, "locked", e.Error
+	case engine.LockTakenOver:
+		return yellow, "lock taken over", e.Message
+	case engine.LockLost:
+		return red, "lock lost", e.Error
+	case engine.StepOK:
+		if e.Printed == "" {
+			return "", "ok", e.Message
+		}
+	case engine.StepSkipped:
+		return dim, "skipped", e.Message
+	case engine.StepPending:
+		return dim, "pending", e.Message
+	case engine.StepPlanned:
+		return yellow, "would change", summary(e.Changes)
+	case engine.StepIntent:
+		return dim, "changing", summary(e.Changes)
+	case engine.StepChanged:
+		return green, "changed", took(e)
+	case engine.StepWaiting:
+		return dim, "waiting", e.Message
+	case engine.StepRetry:
+		return yellow, "retry", strings.TrimSuffix(e.Message+": "+e.Error, ": ")
+	case engine.StepFailed:
+		if e.Tolerated {
+			return yellow, "failed", strings.TrimPrefix(e.Error+"; the run continues", "; ")
+		}
+		if e.Waits {
+			return yellow, notNow, e.Error
+		}
+		return red, "failed", e.Error
+	case engine.StepReverted:
+		return yellow, "reverted", took(e)
+	case engine.RevertFailed:
+		if e.Kept {
+			return yellow, "kept", e.Error
+		}
+		return red, "revert failed", e.Error
+	case engine.Interrupted:
+		return yellow, "interrupted", e.Message
+	case engine.FileWritten:
+		return dim, "wrote", e.Path
+	}
+	return "", "", ""
+}
+
 // withoutRepetition returns an event without what was shown before, or will be at the end of the run. A command and its
 // error would otherwise be printed for each attempt and for each host.
 func (p *Progress) withoutRepetition(e engine.Event) engine.Event {
-	if p.shown == nil {
-		p.shown = &shownProgress{changing: map[string]string{}, said: map[string]string{}}
-	}
 	step := e.Host + "/" + e.Step
 	p.shown.hasChanges = p.shown.hasChanges || e.Kind == engine.StepIntent
 	if e.Kind == engine.StepIntent && len(e.Changes) == 1 {

@@ -39,7 +39,7 @@ func TestHostileTextIsEscaped(t *testing.T) {
 		{Kind: engine.StepRetry, Host: "m1", Step: "s", Message: "again", Error: hostile},
 		{Kind: engine.StepFailed, Host: "m1", Step: "s", Error: hostile},
 		{Kind: engine.RevertFailed, Host: "m1", Step: "s", Error: hostile},
-		{Kind: engine.CommandRun, Host: "m1", Step: "s", Argv: hostile},
+		{Kind: engine.CommandRun, Host: "m1", Step: "s", Argv: hostile, Message: hostile},
 		{Kind: engine.FileWritten, Host: "m1", Step: "s", Path: hostile},
 		{Kind: engine.StepOK, Host: hostile, Step: "s"}, // from a forged log
 		{Kind: engine.StepOK, Host: "m1", Step: hostile},
@@ -123,14 +123,14 @@ func sample() *engine.Report {
 func TestResult(t *testing.T) {
 	var out bytes.Buffer
 	report.Result(&out, sample(), report.Style{})
-	require.Equal(t, `run R: failed, needs manual attention
-m1: failed, needs manual attention
+	require.Equal(t, `run R: failed on m1
+m1: partly changed; failed at step two
 m2: not started
   ran  touch f on m1
 `, out.String())
 	out.Reset()
 	report.Result(&out, sample(), report.Style{Verbose: true})
-	require.Contains(t, out.String(), `m1: failed, needs manual attention
+	require.Contains(t, out.String(), `m1: failed, some changes remain
   one                    touch f: run
   two                    failed: broken
 m2: not started

@@ -36,6 +36,8 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 	}
 	if rep.IsWaiting() {
 		text = s.paint(yellow, s.Text(Ending(rep)))
+	} else if rep.Outcome == engine.OutcomePartial {
+		text = s.paint(red, s.Text(whereItFailed(rep)))
 	}
 	fmt.Fprintln(w, s.Say("run %s: %s", display.Line(rep.Run.ID), text))
 	onlyWaits := rep.IsWaiting() && rep.Outcome == engine.OutcomeUnchanged
@@ -312,7 +314,7 @@ func Outcome(o engine.Outcome) string {
 		engine.OutcomeOK:          display.Message("ok"),
 		engine.OutcomeUnchanged:   display.Message("failed, nothing was changed"),
 		engine.OutcomeReverted:    display.Message("failed, all changes were rolled back"),
-		engine.OutcomePartial:     display.Message("failed, needs manual attention"),
+		engine.OutcomePartial:     display.Message("failed, some changes remain"),
 		engine.OutcomeInterrupted: display.Message("interrupted"),
 		engine.OutcomeStopped:     display.Message("stopped before it was finished"),
 		engine.OutcomeNotReached:  display.Message("not started"),

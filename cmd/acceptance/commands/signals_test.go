@@ -112,7 +112,7 @@ func TestInterruptTwice(t *testing.T) {
 	require.Equal(t, 130, code)
 	require.Regexp(t, `(?m)^certbook: interrupted\nnext: finish the run: certbook resume \S+ --run-dir \S+$`,
 		b.Errors.String())
-	require.Contains(t, b.Out.String(), "localhost: failed, needs manual attention\n")
+	require.Contains(t, b.Out.String(), "localhost: partly changed; failed at step first\n")
 	b.stopped(t, `"left":["localhost/first","localhost/second","localhost/third"]`)
 }
 

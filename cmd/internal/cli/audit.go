@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine"
 	"certbook/engine/audit"
 	"certbook/engine/history"
 	"certbook/engine/report"
@@ -57,31 +58,43 @@ func withLog(args []string, runDir string, use func(file string) error) error {
 
 func auditShowCommand(std streams) *cobra.Command {
 	var output, runDir string
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "show [RUN|FILE]",
 		Short: "Show a log, up to the first line that cannot be verified",
-		Args:  arguments(0, 1),
+		Long: `Shows who has started a run, each step that has changed something or failed, and
+each gate. Below a step are the commands and the files by which it has changed
+its host. A script of Certbook is shown by what it does. Any other command
+follows a $, as it was run. Times are in UTC.
+
+--verbose also shows the queries, the steps that had nothing to do, and the text
+of each script. -o json prints all events.
+
+It stops at the first line of the log that cannot be verified.`,
+		Args: arguments(0, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := checkOutput(output, textFormats); err != nil {
 				return err
 			}
-			return withLog(args, runDir, func(file string) error { return showLog(std, file, output) })
+			return withLog(args, runDir, func(file string) error { return showLog(std, file, output, verbose) })
 		},
 	}
 	outputFlag(cmd.Flags(), &output, textFormats)
+	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "show every step and command, and the text of each script")
 	cmd.Flags().StringVar(&runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
 	return cmd
 }
 
-func showLog(std streams, file, output string) error {
-	progress := &report.Progress{Style: std.style(std.out, true), W: std.out, Times: true}
+func showLog(std streams, file, output string, verbose bool) error {
+	var events []engine.Event
 	err := audit.Read(file, func(r audit.Record) error {
 		if output == "json" {
 			return report.WriteJSON(std.out, r.Event, "")
 		}
-		progress.Emit(r.Event)
+		events = append(events, r.Event)
 		return nil
 	})
+	report.Journal(std.out, events, std.style(std.out, verbose))
 	if cut, ok := errors.AsType[*audit.CutOffError](err); ok {
 		fmt.Fprintf(std.err, "%s: %s\n", display.Line(file), display.Line(cut.Error()))
 		return nil

@@ -14,7 +14,6 @@ import (
 	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
-	"certbook/schema/lazy"
 )
 
 // exitHelp is printed with the program's help, and exitHint with that of its commands.
@@ -40,7 +39,7 @@ Exit codes:
   4  urgent: a certificate has expired, is not valid yet, or is refused
        run --unattended          a renewal is held back and will soon be too
                                  late, or the result could not be reported
-  5  failed, needs manual attention: the report says what was left on which host
+  5  failed, and changes remain: the report says what was left on which host
   129, 130, 131, 143  interrupted by SIGHUP, SIGINT, SIGQUIT, SIGTERM
 `
 	exitHint = `
@@ -131,22 +130,15 @@ func isNextStep(line string) bool {
 	return strings.HasPrefix(line, "next: ") || strings.HasPrefix(line, display.Korean.Say("next:"))
 }
 
-// wrapNextSteps gives the command of certbook at the end of a long step a line of its own. Any other step may have
-// a command anywhere, so only a list of commands at its end is broken.
+// wrapNextSteps wraps the prose of each step, and gives the command at the end of a long one a line of its own.
 func wrapNextSteps(lines []string, width int) []string {
 	for i, line := range lines {
-		label, step, _ := strings.Cut(line, " ")
-		indent := display.Width(label) + 1
-		if isNextStep(line) && endsWithCommand().MatchString(step) {
-			lines[i] = label + " " + display.Fix(step, width, indent)
-		} else if isNextStep(line) {
-			lines[i] = display.Wrap(line, 0, indent)
+		if label, step, _ := strings.Cut(line, " "); isNextStep(line) {
+			lines[i] = label + " " + display.Fix(step, width, display.Width(label)+1)
 		}
 	}
 	return lines
 }
-
-var endsWithCommand = lazy.Regexp(`^[^:]*: (sudo )?(\S*bin/|\./)?certbook `)
 
 // isCobraUsage reports whether err is one of cobra's own errors about arguments.
 func isCobraUsage(err error) bool {

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -50,18 +52,30 @@ func (l job) leftovers(r result) (lines []string) {
 			parked = append(parked, name)
 		}
 	}
-	if r.Origin.Resumes != "" { // Each attempt has a directory of its own.
-		id = ""
-	}
 	if len(replaced) > 0 && r.Origin.Undoes == "" {
 		lines = append(lines, display.Message("the original files are on %s in %s",
-			display.Names(replaced, 8), engine.ReplacedDir+"/"+id))
+			display.Names(replaced, 8), runDirectories(engine.ReplacedDir, id, activity, replaced)))
 	}
 	if len(parked) > 0 {
 		lines = append(lines, display.Message("a manifest that was moved away is on %s in %s",
-			display.Names(parked, 8), engine.ParkedDir+"/"+id))
+			display.Names(parked, 8), runDirectories(engine.ParkedDir, id, activity, parked)))
 	}
 	return lines
+}
+
+// runDirectories names the directories in parent that a run and the runs that it has resumed have used on some hosts,
+// the oldest first. If the log does not tell, it names that of the run.
+func runDirectories(parent, id string, activity engine.Activity, hosts []string) string {
+	directory := regexp.MustCompile(regexp.QuoteMeta(parent) + `/\d{8}T\w+-\w+`)
+	var used []string
+	for _, command := range activity.Commands {
+		isCreation := strings.Contains(command.Line, "mkdir ") // Other commands also name the directories of older runs.
+		if isCreation && slices.Contains(hosts, command.Host) {
+			used = append(used, directory.FindAllString(command.Line, 1)...)
+		}
+	}
+	slices.Sort(used)
+	return cmp.Or(strings.Join(slices.Compact(used), ", "), parent+"/"+id)
 }
 
 // hasParkedManifest reports whether a run has moved a manifest away on a host, and not back.

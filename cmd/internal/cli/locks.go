@@ -22,13 +22,15 @@ func locksCommand(std streams) *cobra.Command {
 		Long: `Shows the lock on every host of the inventory, or on this machine: who holds it,
 since when, and when the owner was last seen.
 
-  free    no run has locked the host
-  living  held by a run that is still running, here or on another controller
-  left    left behind by a run whose process or connection has ended
+  free       no run has locked the host
+  held       its run is still running, here or on another controller
+  abandoned  the process or the connection of its run has ended
 
-A lock that was left behind is taken over by 'certbook resume RUN' and 'certbook
-rollback RUN' on the controller that has the run's log. Other runs take it over
-if nothing was changed on the host, or with --break-lock.`,
+In JSON, and if the output is no terminal, the last two are "living" and "left".
+
+An abandoned lock is taken over by 'certbook resume RUN' and 'certbook rollback
+RUN' on the controller that has the run's log. Other runs take it over if
+nothing was changed on the host, or with --break-lock.`,
 		Args: onlyFlags,
 		RunE: func(cmd *cobra.Command, _ []string) error { return locks(cmd.Context(), std, docs, conn, output) },
 	}
@@ -104,6 +106,11 @@ func describeLock(lock *engine.Lock) hostLock {
 }
 
 func printLocks(std streams, list []hostLock) error {
+	width := std.style(std.out, false).Width
+	var plainStates map[string]string
+	if width > 0 { // Scripts rely on the released names of the states.
+		plainStates = map[string]string{"living": "held", "left": "abandoned"}
+	}
 	var rows [][]string
 	for _, l := range list {
 		owner, age, seen, since, changed := l.Owner, "-", "-", "-", "-"
@@ -118,10 +125,10 @@ func printLocks(std streams, list []hostLock) error {
 				age, since = display.Duration(l.lock.Age()), l.Since.UTC().Format("2006-01-02 15:04:05")
 			}
 		}
-		rows = append(rows, []string{l.Host, l.State, cmp.Or(owner, "-"), cmp.Or(l.Run, "-"), cmp.Or(l.Playbook, "-"), since, age, seen, changed})
+		rows = append(rows, []string{l.Host, cmp.Or(plainStates[l.State], l.State), cmp.Or(owner, "-"), cmp.Or(l.Run, "-"), cmp.Or(l.Playbook, "-"), since, age, seen, changed})
 	}
 	columns := []display.Column{{Title: "HOST"}, {Title: "STATE"}, {Title: "OWNER"}, {Title: "RUN"}, {Title: "PLAYBOOK", Spare: 3}, {Title: "SINCE (UTC)", Spare: 4}, {Title: "AGE", Spare: 1}, {Title: "LAST SEEN", Spare: 2}, {Title: "CHANGED"}}
-	if err := display.Table(std.out, std.style(std.out, false).Width, columns, rows); err != nil {
+	if err := display.Table(std.out, width, columns, rows); err != nil {
 		return err
 	}
 	for _, l := range list {

@@ -38,7 +38,8 @@ func (p *prompter) Confirm(ctx context.Context, question string) (bool, error) {
 	if isDuringRun := p.stop != nil; isDuringRun {
 		discardInput(p.std.in)
 	}
-	answered := p.out.Ask(display.Text(p.std.style(p.std.err, false).Text(question)) + " [yes/no] ")
+	style := p.std.style(p.std.err, false)
+	answered := p.out.Ask(wrapProse(display.Text(style.Text(question))+" [yes/no]", style.Width) + " ")
 	answer := make(chan string, 1)
 	go func() { // ends with the line, or with the process
 		line, _ := bufio.NewReader(p.std.in).ReadString('\n')

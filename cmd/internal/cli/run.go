@@ -154,6 +154,7 @@ func (l job) confirmPlan(ctx context.Context) error {
 		return l.failedPlan(rep, display.Message("the run was not started"))
 	}
 	fmt.Fprintln(std.err)
+	report.Summary(std.err, rep.shownOn(style), style) // The beginning of the plan may have left the screen.
 	yes, err := l.prompts.Confirm(ctx, display.Message("Run this plan?"))
 	if err != nil {
 		return err
@@ -192,7 +193,7 @@ func (l job) finish(ctx context.Context, rep result) error {
 		}
 	}
 	for _, line := range rep.Unfinished {
-		fmt.Fprintln(std.err, style.Scope.Text(display.English, line))
+		fmt.Fprintln(std.err, display.Fix(style.Scope.Text(display.English, line), style.Width, 2))
 	}
 	copyErr := l.copyCheckpoint(ctx, rep)
 	if outcome := l.outcome(rep); outcome != nil {

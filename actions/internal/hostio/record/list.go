@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // The directory of a step has a list of its changes, and the old entries under their full paths. Each change begins
@@ -253,7 +254,11 @@ func copyAll(ctx context.Context, h engine.Host, copies []engine.Copy) error {
 		pairs = append(pairs, h.Path(c.Src), h.Path(c.Dst))
 	}
 	return inBatches(pairs, 2, func(batch []string) error {
-		_, err := h.Exec(ctx, engine.Script("save the old versions", copyScript, batch...))
+		var originals []string
+		for pair := range slices.Chunk(batch, 2) {
+			originals = append(originals, path.Join("/", strings.TrimPrefix(pair[0], h.Path("/"))))
+		}
+		_, err := h.Exec(ctx, engine.Script("save the old version of "+display.Names(originals, 3), copyScript, batch...))
 		return err
 	})
 }

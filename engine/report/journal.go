@@ -1,0 +1,229 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/engine"
+	"certbook/engine/release"
+	"certbook/schema/display"
+)
+
+// twoLines is the width of a journal that is not written to a terminal: two lines of a terminal with 80 columns.
+const twoLines = 160
+
+// Journal writes the events of an audit log for people. It says who has started the run, and how that has ended. In
+// between, it lists each step that has changed something, has failed or is a gate, with the commands and files by
+// which it has changed its host. With s.Verbose it lists every step and every command instead.
+func Journal(w io.Writer, events []engine.Event, s Style) {
+	if len(events) == 0 {
+		return
+	}
+	s.Width = cmp.Or(s.Width, twoLines)
+	origin := cmp.Or(events[0].Origin, &engine.Origin{})
+	writeOrigin(w, events[0], origin, s)
+	events = completeOldCommands(events)
+	if s.Verbose {
+		progress := Progress{Style: s, W: w, Times: true}
+		for _, e := range events {
+			progress.Emit(e)
+		}
+	} else {
+		for _, entry := range entriesOf(events) {
+			entry.write(w, origin.User, s)
+		}
+	}
+	if last := events[len(events)-1]; last.Kind == engine.RunFinished {
+		ending := s.outcome(last.Outcome)
+		if last.Waits {
+			ending = s.paint(yellow, "a person has to act first, or has answered no")
+		}
+		fmt.Fprintf(w, "%s run ended: %s\n", last.Time.UTC().Format(time.TimeOnly), ending)
+	}
+}
+
+// writeOrigin writes who has started what, from the first event of a log.
+func writeOrigin(w io.Writer, e engine.Event, origin *engine.Origin, s Style) {
+	given := cmp.Or(origin.Invocation, &engine.Invocation{}) // The first releases did not log it.
+	title := fmt.Sprintf("%s %s of %s on %s", runOrPlan(origin), e.Run, origin.Playbook, display.Names(e.Hosts, mostNames))
+	fmt.Fprintln(w, s.paint(bold, display.Wrap(display.Line(title), s.Width, 0)))
+	list := func(parts ...[]string) string { return strings.Join(slices.Concat(parts...), ", ") }
+	facts := []Line{
+		{"started by", origin.User + " on " + origin.Machine},
+		{"started at", e.Time.UTC().Format(time.DateTime) + " UTC"},
+		{"version", release.Name(origin.Version)},
+		{"inventory", list([]string{given.Inventory}, given.MoreInventories)},
+		{"limit", given.Limit},
+		{"overlays", list(given.SiteOverlays, given.Overlays)},
+		{"variables", list(given.Vars, given.Set)},
+		{"resumes", origin.Resumes},
+		{"rolls back", origin.Undoes},
+		{"rollout", given.Rollout},
+	}
+	s.table(w, slices.DeleteFunc(facts, func(fact Line) bool { return fact.Text == "" }))
+}
+
+// stepOnHost identifies a step on a host.
+type stepOnHost struct{ host, step string }
+
+// An entry of a journal is one turn of a step on a host: it is applied, or it is rolled back. An event that belongs to
+// no step is an entry by itself.
+type entry struct {
+	last     engine.Event    // It says how the step has ended, unless the log ends before that.
+	intent   []engine.Change // what the step was about to do
+	changes  []engine.Event  // the commands that have changed the host, and the written files
+	warnings []string
+	hasBegun bool // Otherwise the commands have come after the end of the step, as the release of a lock does.
+}
+
+// entriesOf returns the entries in the order in which they begin. So the events of hosts that work at the same time
+// are not mixed.
+func entriesOf(events []engine.Event) (entries []*entry) {
+	unfinished := map[stepOnHost]*entry{}
+	for _, e := range events {
+		step := stepOnHost{e.Host, e.Step}
+		if unfinished[step] == nil {
+			unfinished[step] = &entry{}
+			entries = append(entries, unfinished[step])
+		}
+		unfinished[step].add(e)
+		if e.Step == "" || endsStep(e.Kind) {
+			delete(unfinished, step)
+		}
+	}
+	return entries
+}
+
+func endsStep(kind engine.Kind) bool {
+	return slices.Contains([]engine.Kind{
+		engine.StepOK, engine.StepSkipped, engine.StepPending, engine.StepPlanned, engine.StepChanged, engine.StepFailed,
+		engine.StepReverted, engine.RevertFailed,
+	}, kind)
+}
+
+func (n *entry) add(e engine.Event) {
+	n.last = e
+	n.hasBegun = n.hasBegun || e.Kind == engine.StepStarted || e.Kind == engine.StepReverting
+	if e.Kind == engine.StepIntent {
+		n.intent = e.Changes
+	}
+	if e.Kind == engine.FileWritten || e.Effect == commandChanges {
+		n.changes = append(n.changes, e)
+	}
+	n.warnings = append(n.warnings, e.Warnings...)
+}
+
+// entryIndent is the column at which the lines below a headline begin.
+const entryIndent = len(time.TimeOnly + "   ")
+
+// write writes the entry, unless nothing has happened that an auditor asks about.
+func (n *entry) write(w io.Writer, user string, s Style) {
+	e := n.last
+	details := n.details(s)
+	color, word, detail := n.headline(user)
+	isRoutine := slices.Contains([]string{"", "ok", "skipped", "pending"}, word) && !e.Disabled
+	if isRoutine && len(details) == 0 {
+		return
+	}
+	subject := strings.TrimSpace(cmp.Or(e.Host, "run") + " " + e.Step + place(e.On))
+	if e.Error != "" {
+		word += ":"
+	}
+	text := strings.TrimSpace(subject + ": " + word + " " + s.Text(detail))
+	text = display.Wrap(display.Line(text), s.Width, len(time.TimeOnly+" "))
+	fmt.Fprintf(w, "%s %s\n", e.Time.UTC().Format(time.TimeOnly), s.paint(color, text))
+	for _, line := range details {
+		fmt.Fprintf(w, "%*s%s\n", entryIndent, "", line)
+	}
+}
+
+// headline says what has become of the step. user has started the run, and so has answered its questions.
+func (n *entry) headline(user string) (color, word, detail string) {
+	e := n.last
+	hasSucceeded := e.Kind == engine.StepOK || e.Kind == engine.StepChanged
+	reason, isHeldBack := strings.CutPrefix(e.Message, notNow+": ")
+	switch {
+	case n.hasBegun && !endsStep(e.Kind):
+		return red, "unfinished", summary(n.intent)
+	case hasSucceeded && isHeldBack:
+		return yellow, "gate closed:", reason
+	case hasSucceeded && e.Action == "confirm" && len(n.intent) > 0:
+		return green, "gate passed by " + user + ":", n.intent[0].To
+	case hasSucceeded && e.Guards != "":
+		return green, "gate open", ""
+	}
+	return wordsFor(e)
+}
+
+// details returns the lines below the headline.
+func (n *entry) details(s Style) (lines []string) {
+	verb := "write "
+	if n.last.Kind == engine.StepReverted {
+		verb = "restore "
+	}
+	var files []string // They were written one after the other in the same area, and share a line.
+	for i, e := range n.changes {
+		if e.Kind == engine.CommandRun {
+			lines = append(lines, commandLine(e, s))
+			continue
+		}
+		files = append(files, e.Path)
+		if isLastFile := i+1 == len(n.changes) || areaOf(n.changes[i+1].Path) != areaOf(e.Path); isLastFile {
+			lines = append(lines, display.Line(verb+someFiles(files)))
+			files = nil
+		}
+	}
+	if n.last.Printed != "" {
+		lines = append(lines, "printed"+asPrintedAt(entryIndent+2, "  ", n.last.Printed))
+	}
+	for _, warning := range slices.Compact(slices.Sorted(slices.Values(n.warnings))) {
+		lines = append(lines, display.Wrap("warning: "+display.Line(s.Text(warning)), s.Width, entryIndent))
+	}
+	return lines
+}
+
+// commandLine returns the line for a command that has changed a host. That of a user is complete, and Certbook's own
+// are shortened. A purpose that names no path gets the arguments of its script.
+func commandLine(e engine.Event, s Style) string {
+	status := ""
+	if e.Code != 0 {
+		status = fmt.Sprintf("  # exit status %d", e.Code)
+	}
+	shorten := func(text string) string {
+		return display.Short(display.Line(text), twoLines-entryIndent-len(status)) + status
+	}
+	switch {
+	case e.Message == "" && e.Action == "run-command":
+		return "$ " + strings.ReplaceAll(display.Text(e.Argv), "\n", "\n"+strings.Repeat(" ", entryIndent+2)) + status
+	case e.Message == "":
+		return shorten("$ " + e.Argv)
+	case strings.Contains(e.Message, "/"):
+		return display.Wrap(shorten(e.Message), s.Width, entryIndent)
+	}
+	_, arguments := splitCommand(e.Argv)
+	return display.Wrap(shorten(withArguments(e.Message, arguments)), s.Width, entryIndent)
+}
+
+// areaOf returns the first two levels of a path, such as /etc/kubernetes.
+func areaOf(file string) string {
+	parts := strings.Split(file, "/")
+	return strings.Join(parts[:min(3, len(parts))], "/")
+}
+
+// someFiles names one file. It counts several, and names the directory that has them all.
+func someFiles(files []string) string {
+	if len(files) == 1 {
+		return files[0]
+	}
+	dir := path.Dir(files[0])
+	isElsewhere := func(file string) bool { return !strings.HasPrefix(file, dir+"/") }
+	for dir != path.Dir(dir) && slices.ContainsFunc(files, isElsewhere) {
+		dir = path.Dir(dir)
+	}
+	return display.Count(len(files), "file") + " below " + dir
+}
