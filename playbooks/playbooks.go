@@ -16,7 +16,7 @@ import (
 	"certbook/schema"
 )
 
-//go:embed *.yaml steps vars optional examples
+//go:embed *.yaml steps vars optional examples/*/*.yaml
 var files embed.FS
 
 // Names returns the names of the shipped playbooks, sorted.

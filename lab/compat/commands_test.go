@@ -117,7 +117,7 @@ func TestExitCodes(t *testing.T) {
 		} {
 			u.playbook(c.steps...)
 			old := u.want(c.code, u.old, c.line+" -o json")
-			u.write("own.yaml", strings.ReplaceAll(u.take("own.yaml"), "hello]", "hello], log_output: true")) // see docs/reference/release-differences.md
+			u.write("own.yaml", strings.ReplaceAll(u.take("own.yaml"), "hello]", "hello], log_output: true")) // see CHANGELOG.md
 			now := u.want(c.code, u.now, c.line+" -o json")
 			if c.code != 2 {
 				u.keeps("the JSON of "+c.line, u.fields(old.stdout), u.fields(now.stdout))

@@ -95,14 +95,16 @@ func (u *upgrade) had(command, word string) bool {
 // documentedDifferences returns the manual's "What differs from" sections, with the oldest release first.
 func documentedDifferences(tb testing.TB) string {
 	tb.Helper()
-	const heading = "\n## What differs from "
-	var sections strings.Builder
-	for _, page := range []string{"docs/reference/release-differences.md", "docs/upgrading.md"} {
-		_, rest, found := strings.Cut(read(tb, checkout, page), heading)
-		require.True(tb, found, "%s has no section about a release", page)
-		sections.WriteString(heading + rest)
+	const title = "What differs from "
+	_, sections, found := strings.Cut(read(tb, checkout, "docs/upgrading.md"), "\n## "+title)
+	require.True(tb, found, "docs/upgrading.md has no section about a release")
+	sections = "\n## " + title + sections
+	for release := range strings.SplitSeq(read(tb, checkout, "CHANGELOG.md"), "\n## ") {
+		if _, section, found := strings.Cut(release, "\n### "+title); found {
+			sections = "\n## " + title + section + sections
+		}
 	}
-	return sections.String()
+	return sections
 }
 
 // broken reports what no longer works, unless the manual names it for this release or a later one.

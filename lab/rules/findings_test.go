@@ -39,7 +39,7 @@ Other warnings have no code, and are in the JSON lists named "warnings". They in
 			code := spec.(*ast.ValueSpec)
 			require.NotNil(t, code.Comment, "explain %s in a comment behind it", code.Names[0])
 			if strings.Contains(code.Comment.Text(), "Only earlier releases") {
-				continue // docs/reference/release-differences.md explains it.
+				continue // CHANGELOG.md explains it.
 			}
 			page += fmt.Sprintf("| `%s` | %s |\n", strings.Trim(code.Values[0].(*ast.BasicLit).Value, `"`), strings.TrimSpace(code.Comment.Text()))
 		}

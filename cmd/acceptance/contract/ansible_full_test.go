@@ -33,7 +33,7 @@ func TestAgainstAnsible(t *testing.T) {
 	t.Parallel()
 	needsRoot(t)
 	hosttest.Needs(t, "ansible-playbook")
-	manual, err := os.ReadFile("../../../docs/reference/contract.md")
+	manual, err := os.ReadFile("../../../docs/reference/ansible.md")
 	require.NoError(t, err)
 	tasks := readYAML[task](t, "ansible")
 	ofAnsible := runAnsible(t, tasks)

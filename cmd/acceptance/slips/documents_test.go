@@ -47,7 +47,7 @@ func documents(t *testing.T) (all []document) {
 		all = append(all, document{file, read(t, file), dir})
 	}
 	dir := newDirectory(t)
-	for _, page := range glob(t, "README.md", "docs/*.md", "docs/reference/*.md") {
+	for _, page := range glob(t, "README.md", "docs/*.md", "docs/fleet/*.md", "docs/reference/*.md", "playbooks/examples/*/*.md") {
 		for i, block := range yamlBlock.FindAllStringSubmatch(read(t, page), -1) {
 			d := document{fmt.Sprintf("%s#%d", page, i+1), strings.Replace(block[1], "\nsecrets:", "\n# secrets:", 1), dir}
 			switch {
