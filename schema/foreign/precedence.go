@@ -2,6 +2,7 @@ package foreign
 
 import (
 	"maps"
+	"slices"
 	"strings"
 )
 
@@ -26,7 +27,14 @@ type membership struct {
 
 // isSetting reports whether a variable can matter without another one referring to it.
 func isSetting(name string) bool {
-	return strings.HasPrefix(strings.ToLower(name), "ansible_") || strings.HasPrefix(name, "certbook_")
+	return strings.HasPrefix(strings.ToLower(name), "ansible_") || strings.HasPrefix(name, "certbook_") || slices.Contains(ownVariables, name)
+}
+
+// ownVariables are the variables of the built-in playbooks that a role is unlikely to have too, unlike force or config.
+// Whoever sets one of them has probably forgotten the prefix certbook_.
+var ownVariables = []string{
+	"add_sans", "approve_requests", "include_workers", "keep_backups", "keep_for", "kubeconfig_users", "kubelet_before", "other_certificates",
+	"remove_sans", "renew_before", "renew_kubelet_server", "restart_all", "restart_anyway", "restart_grace", "verify_served",
 }
 
 // settingsOf returns the variables of a host, with Ansible's precedence.

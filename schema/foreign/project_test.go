@@ -94,10 +94,14 @@ func TestAddresses(t *testing.T) {
 		own(`{ssh: {identity: ["C:\temp\new"]}}`):   "backslashes need single quotes",
 		`m1 ansible_private_key_file=C:\Users\k\id`: "backslashes need single quotes",
 		"m1 Ansible_User=ops":                       "write it in lower case",
+		"[all]\nm1\n[all:vars]\nrenew_before=60d":   "write certbook_renew_before",
 		"[etcd]\netcd\netcd2":                       "rename the host",
 	} {
 		require.Contains(t, said(t, "hosts", text), want, text)
 	}
+	inv, err := foreign.Read("-", strings.NewReader(`m1 force=1 renew_before=60d certbook_renew_before="{{ renew_before }}"`))
+	require.NoError(t, err)
+	require.NoError(t, inv.Notes.Err())
 }
 
 // TestLargeList: variables that do not matter change nothing, however many there are.
