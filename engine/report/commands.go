@@ -23,7 +23,7 @@ const (
 func splitCommand(line string) (scripts, arguments []string) {
 	words := advice.Words(line).List()
 	if isShellScript(words) {
-		words = slices.Concat(words[2:3], words[4:])
+		scripts, words = words[2:3:3], words[4:]
 	}
 	for _, word := range words {
 		if strings.HasSuffix(word, "\n") {
@@ -70,7 +70,7 @@ func listing(number int, script string) string {
 	indent := strings.Repeat(" ", detailIndent)
 	text := fmt.Sprintf("%sscript %d:\n", indent, number)
 	for line := range strings.Lines(strings.ReplaceAll(display.Text(script), "\t", "  ")) {
-		text += indent + "| " + line
+		text += indent + "| " + strings.TrimSuffix(line, "\n") + "\n"
 	}
 	return text
 }

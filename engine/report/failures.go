@@ -61,23 +61,26 @@ func failures(rep *engine.Report, isWanted func(host string) bool) (list []strin
 	return list, text
 }
 
-// withEndOfOutput returns the text of an error. Of the output of a command it keeps only the end, so that the error and
-// the next step fit on one screen.
+// withEndOfOutput returns the text of an error. Of the output of a command it keeps only the last lines, and shortens
+// long ones, so that the error and the next step fit on one screen.
 func withEndOfOutput(err error) string {
-	const mostLines, mostCharacters = 6, 480
+	const mostLines, mostCharacters = 5, 480
 	exit, isCommand := errors.AsType[*engine.ExitError](err)
 	if !isCommand {
 		return err.Error()
 	}
 	lines := strings.Split(exit.Stderr, "\n")
-	characters := []rune(strings.Join(lines[max(0, len(lines)-mostLines):], "\n"))
-	end := string(characters[max(0, len(characters)-mostCharacters):])
-	if len(end) >= len(exit.Stderr) {
+	lines = lines[max(0, len(lines)-mostLines):]
+	for i, line := range lines {
+		lines[i] = display.Short(line, max(mostCharacters/len(lines), twoLines))
+	}
+	end := strings.Join(lines, "\n")
+	if end == exit.Stderr {
 		return err.Error()
 	}
-	note := display.Message("the output ends as follows, and 'certbook audit show' has more")
+	end = display.Verbatim(end) + "\n" + display.Message("this output is shortened, and 'certbook audit show' has more")
 	// The output is indented in the error of a host, so that none of its lines looks like advice.
-	return strings.Replace(err.Error(), display.Indent(exit.Stderr), display.Indent(note+":\n"+display.Verbatim(end)), 1)
+	return strings.Replace(err.Error(), display.Indent(exit.Stderr), display.Indent(end), 1)
 }
 
 // cutLine removes one or several whole lines from a text.

@@ -72,10 +72,10 @@ func TestManualAttentionIsOnlyForWhatAPersonHasToUndo(t *testing.T) {
 }
 
 func TestFailureOfATalkativeCommandFitsOnAScreen(t *testing.T) {
-	for _, noise := range []string{"noise\n  ", "noise "} {
-		exit := &engine.ExitError{Command: "smoke", Code: 1, Stderr: strings.Repeat(noise, 300) + "the cause"}
+	for _, output := range []string{strings.Repeat("noise\n  ", 300) + "the cause", "the cause" + strings.Repeat(" noise", 300)} {
+		exit := &engine.ExitError{Command: "smoke", Code: 1, Stderr: output}
 		text := report.Failures(failedOnSecondHost(engine.HostReport{Err: fmt.Errorf("%w; and more", exit)}))
-		require.Regexp(t, `(?s)^m2: smoke: exit status 1: the output ends as follows.*the cause; and more$`, text)
+		require.Regexp(t, `(?s)^m2: smoke: exit status 1: .*the cause.*this output is shortened.*; and more$`, text)
 		require.NotRegexp(t, `\n\S`, text)
 		require.LessOrEqual(t, strings.Count(text, "\n")+len(text)/80, 10)
 	}

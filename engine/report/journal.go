@@ -41,7 +41,7 @@ func Journal(w io.Writer, events []engine.Event, s Style) {
 	if last := events[len(events)-1]; last.Kind == engine.RunFinished {
 		ending := s.outcome(last.Outcome)
 		if last.Waits {
-			ending = s.paint(yellow, "a person has to act first, or has answered no")
+			ending = s.paint(yellow, "stopped at a gate")
 		}
 		fmt.Fprintf(w, "%s run ended: %s\n", last.Time.UTC().Format(time.TimeOnly), ending)
 	}

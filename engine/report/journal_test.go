@@ -14,7 +14,7 @@ import (
 
 const (
 	saveScript = "set -eu\nif :; then\n\tcp -- \"$1\" 'old'\nfi\n"
-	lookScript = "stat -- \"$@\"\n"
+	lookScript = "stat -- \"$@\"" // The first releases had no line break at the end.
 )
 
 // journal returns what the journal has between the start of a run and its end.
@@ -117,7 +117,7 @@ func TestVerboseJournalHasEachScriptOnce(t *testing.T) {
 	text := journal(t, report.Style{Verbose: true}, append(renewalEvents("m1"), renewalEvents("m2")...)...)
 	require.Equal(t, 4, strings.Count(text, "exit 0  look at the files (script 1): /etc/a.crt\n"))
 	require.Equal(t, 2, strings.Count(text, "exit 0  save the old version (script 2): '/etc/a b.crt'\n"))
-	require.Equal(t, 1, strings.Count(text, "stat --"))
+	require.Equal(t, 1, strings.Count(text, "| stat -- \"$@\"\n"))
 	require.Contains(t, text, "      script 2:\n      | set -eu\n      | if :; then\n      |   cp -- \"$1\" 'old'\n      | fi\n")
 }
 

@@ -160,7 +160,7 @@ func TestFailedCleanupAfterNoIsAFailure(t *testing.T) {
 	s := siteWith(t, "name: a, steps: ["+question+", "+note+"], finally: [{id: clean, action: run-command, with: {argv: ['false']}}]")
 	code, said := s.answer(runMine, "no")
 	require.Equal(t, 5, code)
-	require.Contains(t, said, "m1: partly changed; failed at step clean")
+	require.Contains(t, said, "m1, m2: partly changed; failed at step clean")
 }
 
 func TestQuestionIsNoWorkForATimer(t *testing.T) {
