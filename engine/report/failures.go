@@ -1,6 +1,7 @@
 package report
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -48,15 +49,38 @@ func failures(rep *engine.Report, isWanted func(host string) bool) (list []strin
 		if text = rest; !isWanted(name) {
 			continue
 		}
-		if hosts[err.Error()] == nil {
-			order = append(order, err.Error())
+		failure := withEndOfOutput(err)
+		if hosts[failure] == nil {
+			order = append(order, failure)
 		}
-		hosts[err.Error()] = append(hosts[err.Error()], name)
+		hosts[failure] = append(hosts[failure], name)
 	}
 	for _, failure := range order {
 		list = append(list, display.Names(hosts[failure], mostHosts)+": "+failure)
 	}
 	return list, text
+}
+
+// withEndOfOutput returns the text of an error. Of the output of a command it keeps only the last lines, and shortens
+// long ones, so that the error and the next step fit on one screen.
+func withEndOfOutput(err error) string {
+	const mostLines, mostCharacters = 5, 480
+	exit, isCommand := errors.AsType[*engine.ExitError](err)
+	if !isCommand {
+		return err.Error()
+	}
+	lines := strings.Split(exit.Stderr, "\n")
+	lines = lines[max(0, len(lines)-mostLines):]
+	for i, line := range lines {
+		lines[i] = display.Short(line, max(mostCharacters/len(lines), twoLines))
+	}
+	end := strings.Join(lines, "\n")
+	if end == exit.Stderr {
+		return err.Error()
+	}
+	end = display.Verbatim(end) + "\n" + display.Message("this output is shortened, and 'certbook audit show' has more")
+	// The output is indented in the error of a host, so that none of its lines looks like advice.
+	return strings.Replace(err.Error(), display.Indent(exit.Stderr), display.Indent(end), 1)
 }
 
 // cutLine removes one or several whole lines from a text.

@@ -15,7 +15,6 @@ import (
 	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
-	"certbook/schema/lazy"
 )
 
 // exitHelp is printed with the program's help, and exitHint with that of its commands.
@@ -41,7 +40,7 @@ Exit codes:
   4  urgent: a certificate has expired, is not valid yet, or is refused
        run --unattended          a renewal is held back and will soon be too
                                  late, or the result could not be reported
-  5  failed, needs manual attention: the report says what was left on which host
+  5  failed, and changes remain: the report says what was left on which host
   129, 130, 131, 143  interrupted by SIGHUP, SIGINT, SIGQUIT, SIGTERM
 `
 	exitHint = `
@@ -124,17 +123,12 @@ func wrapProse(text string, width int) string {
 	return strings.Join(lines, "\n")
 }
 
-// nextLine returns a step as it is printed. People copy its command, so that stays whole. At the end of a long step it
-// gets a line of its own. Any other step may have a command anywhere, so only a list of commands at its end is broken.
+// nextLine returns a step as it is printed. Its prose is wrapped. People copy its command, so that stays whole, and
+// gets a line of its own at the end of a long step.
 func nextLine(step advice.Advice, style report.Style) string {
 	label, text := style.Say("next:")+" ", display.Line(style.Text(step.String()))
-	if endsWithCommand().MatchString(text) {
-		return label + display.Fix(text, style.Width, display.Width(label))
-	}
-	return display.Wrap(label+text, 0, display.Width(label))
+	return label + display.Fix(text, style.Width, display.Width(label))
 }
-
-var endsWithCommand = lazy.Regexp(`^[^:]*: (sudo )?(\S*bin/|\./)?certbook `)
 
 // isCobraUsage reports whether err is one of cobra's own errors about arguments.
 func isCobraUsage(err error) bool {
