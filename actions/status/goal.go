@@ -39,6 +39,9 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	}
 	operation := runs.Operation(run)
 	g := Stopped{Operation: operation, Halfway: operation.Unfinished()}.goal(scope)
+	if rep.IsDeclined() && g.finish.Verb == advice.VerbRun { // Nothing but the user's answer has held it back.
+		g.finish.Text = display.Message("try again")
+	}
 	g.needsFix = (g.needsFix || rep.Outcome == engine.OutcomeUnchanged) && !rep.IsWaiting()
 	_, failed := failedStepIn(rep)
 	g.hookFailed = failed != nil && failed.FromOverlay
@@ -47,7 +50,8 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	leavesNothing := rep.Outcome == engine.OutcomeUnchanged || rep.Outcome == engine.OutcomeReverted
 	isLockedOut := engine.IsLocked(rep.Err) || errors.As(rep.Err, new(*engine.AbandonedError))
 	gateRefused := failed != nil && actions.RoleOf(failed.Action) == engine.RoleGuardsHealth
-	errorSaysWhatToDo := rep.AttentionOnly && !rep.IsDeclined() || isLockedOut
+	isAtUsersGate := rep.IsWaiting() && (g.hookFailed || isOwnPlaybook(origin.Invocation))
+	errorSaysWhatToDo := rep.AttentionOnly && !rep.IsDeclined() && !isAtUsersGate || isLockedOut
 	var mistake interface{ NeedsEdit() }
 	switch wayOut := wayOutOf(rep.Err); {
 	case errors.As(rep.Err, new(*engine.ObsoleteError)), leavesNothing && errorSaysWhatToDo:
@@ -110,8 +114,8 @@ func (s Stopped) goal(scope advice.Scope) goal {
 		if last.Resumable() && s.editedDocument() == "" {
 			g.instead = s.command(advice.Resume(last.ID), scope).After(display.Message("or go forward again"))
 		}
-	case last.Postponed && last.Outcome == engine.OutcomeOK:
-		g.finish, g.needsFix = again(in, scope).After(display.Message("when its gates are open, repeat the run")), false
+	case s.isHeldBack():
+		g.finish, g.needsFix = again(in, scope).After(display.Message("when nothing holds it back any more, repeat the run")), false
 	case leavesNothing && g.goesBack: // The masters may have recorded that decision, which no rollback erases.
 		g.finish = again(in, scope).After(display.Message("finish backing out"))
 	case leavesNothing:
@@ -123,6 +127,12 @@ func (s Stopped) goal(scope advice.Scope) goal {
 		g.finish, g.instead, g.needsFix = s.newRun(scope), s.Undo(scope), false
 	}
 	return g
+}
+
+// isHeldBack reports whether a gate has ended a run, and only a new run can do the rest.
+func (s Stopped) isHeldBack() bool {
+	last := s.Last()
+	return !s.Halfway && (last.Postponed && last.Outcome == engine.OutcomeOK || last.Waits && last.Outcome == engine.OutcomeUnchanged)
 }
 
 // alternativeToResume returns the rollback of the operation if that has something to restore.

@@ -29,8 +29,8 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 		*c = c.concluded()
 		c.marker = markerOf(*c, runs)
 		c.advise(runs, open, last, flags, now)
-		if len(c.memory.files) > 0 && c.Urgency(now) != certs.Fine {
-			c.Next = append(c.Next, c.aboutInventory(all[:i])...)
+		if c.Urgency(now) != certs.Fine {
+			c.adviseAboutInventory(all[:i])
 		}
 	}
 	return slices.DeleteFunc(all, func(c Cluster) bool { return c.isForgotten(now) || c.isRetired() })
@@ -46,18 +46,24 @@ func (all records) withLogged(runs history.Runs) records {
 	return oneForEach(append(all, all.onlyLogged(runs)...))
 }
 
-// aboutInventory says what to do if the advised commands may not reach the cluster.
-func (c Cluster) aboutInventory(later records) []string {
-	remove := string(advice.Join(append([]string{"rm"}, c.memory.files...)...))
-	switch {
-	case c.Run == nil && len(c.Hosts) == 0:
-		return []string{display.Message("or, if there is no such cluster: %s", remove)}
+// adviseAboutInventory says what to do if the advised commands may not reach the cluster. It withdraws them if they
+// would reach one of the clusters that were seen later.
+func (c *Cluster) adviseAboutInventory(later records) {
+	remove, isStored := string(advice.Join(append([]string{"rm"}, c.memory.files...)...)), len(c.memory.files) > 0
+	switch c.memory.isTaken = slices.ContainsFunc(later, c.hasLostInventoryTo); {
+	case isStored && c.Run == nil && len(c.Hosts) == 0:
+		c.Next = append(c.Next, display.Message("or, if there is no such cluster: %s", remove))
 	case c.memory.isGone:
-		return []string{display.Message("its inventory no longer exists, so give -i the new path")}
-	case slices.ContainsFunc(later, c.hasLostInventoryTo):
-		return []string{display.Message("its inventory now leads to another cluster, so give -i the right one; or, if this cluster is gone: %s", remove)}
+		c.Next = append(c.Next, display.Message("its inventory no longer exists, so give -i the new path"))
+	case c.memory.isTaken:
+		c.Next = []string{display.Message("its inventory now leads to another cluster; put the right one back, and check the cluster with it")}
+		if isStored {
+			c.Next = append(c.Next, display.Message("or, if there is no such cluster: %s", remove))
+		}
+		for i := range c.Unfinished {
+			c.Unfinished[i].Next = c.Next[:1]
+		}
 	}
-	return nil
 }
 
 func (c Cluster) hasLostInventoryTo(later Cluster) bool {

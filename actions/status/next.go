@@ -59,12 +59,18 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	c.Next = sentences(steps)
 }
 
-// heldBackGoal returns the goal of the last run, which may be nil, if gates still hold it back. Otherwise it is zero.
+// heldBackGoal returns the goal of the last run, which may be nil, if that is still held back. Otherwise it is zero.
+// A timer that finds nothing to do has shown that the work is done, unless the run had a variable that asks for more.
 func (c Cluster) heldBackGoal(runs history.Runs, last *history.Run, scope advice.Scope) goal {
-	if last == nil || !last.Postponed || len(c.Postponed) == 0 {
+	if last == nil {
 		return goal{}
 	}
-	return Stopped{Operation: runs.Operation(last)}.loggedGoal(scope)
+	stopped := Stopped{Operation: runs.Operation(last)}
+	asksForMore := len(advice.Lasting(last.Origin.Invocation.Set, advice.ForWork, advice.ForRun)) > 0
+	if !stopped.isHeldBack() || len(c.Postponed) == 0 && !asksForMore {
+		return goal{}
+	}
+	return stopped.loggedGoal(scope)
 }
 
 // recommendFromLogs is [Cluster.Recommend] for an operation that was killed, or after which more has happened.
@@ -138,7 +144,7 @@ func (c Cluster) recommendForFindings(heldBack goal, scope advice.Scope, now tim
 // compete with the next step.
 func (c Cluster) fixOf(f engine.Finding) string {
 	hasNextCommand := len(c.Unfinished) > 0 || len(c.Next) > 0 && len(c.memory.Recommended.Steps)+len(c.Postponed) > 0
-	if hasNextCommand && (f.Waits || f.Advised().HasCommand()) {
+	if (hasNextCommand || c.memory.isTaken) && (f.Waits || f.Advised().HasCommand()) {
 		return ""
 	}
 	return f.Cure

@@ -198,7 +198,7 @@ func (s Stopped) forDiagnosis(scope advice.Scope) *diagnosis.Stopped {
 	r := s.Last()
 	isRepair := r.Origin.Undoes == "" && slices.Contains(repairPlaybooks, r.Origin.Invocation.Playbook)
 	isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
-	startAgain := advice.Manual(display.Message("start a new run with the same flags, and add --break-lock"))
+	startAgain := advice.Manual(s.loggedGoal(scope).finish.String()) // As a text, it keeps the flags of that run.
 	stopped := &diagnosis.Stopped{
 		Run:           r.ID,
 		Playbook:      r.Origin.Playbook,

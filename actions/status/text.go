@@ -162,10 +162,15 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 	for _, c := range list {
 		c.text(report.Style{Language: l, Scope: c.readerScope()}, w, now, width)
 	}
-	// A timer would have the overlays of the last renewal, so it is not suggested while those may be the problem.
-	if len(list) > 0 && !timer && list[0].Outcome == engine.OutcomeOK && len(list[0].Unfinished) == 0 {
+	if len(list) > 0 && !timer && list[0].suitsTimer() {
 		fmt.Fprintf(w, "\n%s\n", display.Wrap(list[0].readerScope().Text(l, display.Message(NoTimer)), width, 0))
 	}
+}
+
+// suitsTimer reports whether a timer with the flags of the last renewal may be suggested. Its overlays may be the
+// reason of a failure, and a timer has no standard input.
+func (c Cluster) suitsTimer() bool {
+	return c.Outcome == engine.OutcomeOK && len(c.Unfinished) == 0 && c.Inventory != "-"
 }
 
 func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {

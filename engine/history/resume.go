@@ -36,6 +36,9 @@ func (d Dir) Resume(name string) (*Resumption, error) {
 		run = all.newestResumable(run)
 	}
 	op := all.Operation(run)
+	if last := op.Last(); last.succeeded() && last.Postponed {
+		return nil, display.Errorf("run %s was postponed, and only a new run can do the rest; 'certbook status' has that command", last.ID)
+	}
 	if i := slices.IndexFunc(op.Attempts, (*Run).succeeded); i >= 0 && !run.succeeded() {
 		return nil, display.Errorf("run %s was finished by run %s; there is nothing to resume", run.ID, op.Attempts[i].ID)
 	}

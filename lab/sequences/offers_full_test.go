@@ -253,3 +253,38 @@ func (o *operator) try(command string, needsFix bool, said string) {
 	o.shell(saved, `from=. to=$1; shift; `+copyState, append([]string{o.box.Dir}, parts...)...)
 	o.shell(o.controller, `rm -r runs; cp -a "$1/runs" .`, saved)
 }
+
+// TestInventoryLeadsToAnotherCluster gives the inventory of an unfinished run the hosts of another cluster.
+func TestInventoryLeadsToAnotherCluster(t *testing.T) {
+	for _, usesStdin := range []bool{false, true} {
+		t.Run(strconv.FormatBool(usesStdin), func(t *testing.T) {
+			t.Parallel()
+			west := newOperator(t, usesStdin)
+			east := &operator{site: west.east, inventory: west.east.box.Inventory()}
+			unfinished := runID.FindString(west.certbook("certbook runs").output)
+			if usesStdin {
+				require.Contains(t, west.certbook("certbook resume -i - "+unfinished).output, "changed since it was started")
+				return
+			}
+			east.shell(east.box.Dir, `cp "$1" inventory.yaml`, west.inventory)
+			west.must("certbook run --cluster west -i " + east.inventory)
+			status := west.certbook("certbook status").output
+			require.Contains(t, status, "now leads to another cluster")
+			require.NotContains(t, status, "--cluster east")
+		})
+	}
+}
+
+// TestRollbackGivesHooksTheVariablesOfItsRun has a hook that the inventory names, and that notes a ticket.
+func TestRollbackGivesHooksTheVariablesOfItsRun(t *testing.T) {
+	t.Parallel()
+	s := &site{cluster: newCluster(t), controller: t.TempDir()}
+	overlay := s.writeOverlay("ticket", `vars: {ticket: none}
+insert: [{at: after_host, steps: [{id: note, action: run-command, with: {argv: [sh, -c, 'echo "$0" >>tickets', '${vars.ticket}'], harmless: true}}]}]`)
+	s.shell(s.box.Dir, `echo "overlays: [$1]" >>inventory.yaml`, overlay)
+	renewed := s.paste("certbook run --yes --limit m1 --set force=true --set 'names=[front-proxy-client]' --set ticket=CHG9 -i " + s.box.Inventory())
+	undone := s.paste("certbook rollback --yes " + runID.FindString(renewed.output))
+	tickets, err := os.ReadFile(filepath.Join(s.root("m1"), "tickets"))
+	require.NoError(t, err)
+	require.Equal(t, "CHG9\nCHG9\n", string(tickets), undone.output)
+}

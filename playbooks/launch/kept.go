@@ -48,7 +48,8 @@ func (j *Job) useDocumentsOf(run *history.Run) error {
 	}
 	hashes := maps.Clone(plan.Documents)
 	for name := range hashes {
-		if then, known := run.Origin.Documents[name]; known && documents.IsShipped(&schema.Source{Name: name}) {
+		isInventory := name == j.docs.Inventory.Source.Name // Standard input has such a name too.
+		if then, known := run.Origin.Documents[name]; known && !isInventory && documents.IsShipped(&schema.Source{Name: name}) {
 			hashes[name] = then
 		}
 	}

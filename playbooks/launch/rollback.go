@@ -48,7 +48,7 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	j.origin.Invocation.MoreInventories = then.MoreInventories
 	j.origin.Undoes = past.Run.ID
 	j.docs = j.docs.Inheriting("renew_before", then).Inheriting("restart_anyway", then)
-	j.docs = j.docs.WithVariables(rollback.Variables(c.runs(), past, j.docs.Inventory))
+	j.docs = j.docs.WithVariables(rollback.Variables(c.runs(), past, j.docs.Inventory)).InheritingForHooks(then)
 	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, undo: c.undo(ctx, past)}
 	return j, nil
 }

@@ -41,7 +41,8 @@ insert:
           - id: workers_postponed
             action: postpone
             when: steps.masters_postponed.status == "ok" || vars.restart == "none" || not ("all" in vars.names)
-            with: {reason: "workers wait for a run that is not postponed, and has neither restart=none nor names"}
+            with:
+              reason: '${steps.masters_postponed.status == "ok" ? "workers wait for a run that also renews the masters" : "workers wait for a run that has neither restart=none nor names"}'
 
           - place: before_host
             with:

@@ -162,3 +162,20 @@ func TestVariableOfOneCluster(t *testing.T) {
 	require.Zero(t, code)
 	require.Equal(t, []string{"m1", "m2", "p1"}, r.changed("note"))
 }
+
+// TestHeldBackWorkOutlastsIdleTimer has work that no timer does. The status keeps its command, whatever the gate is.
+func TestHeldBackWorkOutlastsIdleTimer(t *testing.T) {
+	t.Parallel()
+	box := clitest.NewSandbox(t, 200*24*time.Hour, func(string) {})
+	for _, kind := range []string{"postpone", "approval"} {
+		r := row{newSite(t), kind, "before_run"}
+		r.edit(false)
+		flags := " -f gate.yaml -i " + box.Inventory
+		for _, command := range []string{"run --yes --set force=true", "run --unattended", "check"} {
+			r.run(command + flags)
+			code, status := r.run("status")
+			require.Equal(t, 3, code)
+			require.Contains(t, status, "repeat the run: certbook run renew --set force=true")
+		}
+	}
+}

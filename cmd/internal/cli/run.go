@@ -206,7 +206,7 @@ func (l job) finish(ctx context.Context, rep result) error {
 // timer, unless this machine has one.
 func (l job) timerHint(rep result) string {
 	in, style := rep.Origin.Invocation, l.prompts.std.style(l.prompts.std.err, false)
-	if l.forTimer || rep.Origin.Undoes != "" || !rep.Outcome.OK() || style.Width == 0 ||
+	if l.forTimer || in.Inventory == "-" || rep.Origin.Undoes != "" || !rep.Outcome.OK() || style.Width == 0 ||
 		status.Of(rep.Report, in, time.Now()).Run.Renewed == 0 || timer.Installed(timer.Dir) {
 		return ""
 	}

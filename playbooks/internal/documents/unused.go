@@ -37,7 +37,8 @@ func (l *Loaded) OmittedSteps() []*schema.Diagnostic { return l.omittedSteps }
 // Unused returns a note for each variable and each change of an overlay that has no effect on a plan. The notes show
 // no values, which may be secret.
 func (l *Loaded) Unused(plan *engine.Plan) []*schema.Diagnostic {
-	return slices.Concat(plan.NotApplied, l.unusedVariables(plan))
+	isOfShippedOverlay := func(note *schema.Diagnostic) bool { return IsShipped(note.Pos.Source) }
+	return slices.DeleteFunc(slices.Concat(plan.NotApplied, l.unusedVariables(plan)), isOfShippedOverlay)
 }
 
 func (l *Loaded) unusedVariables(plan *engine.Plan) []*schema.Diagnostic {

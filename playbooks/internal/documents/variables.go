@@ -85,6 +85,18 @@ func (l *Loaded) Inheriting(name string, earlier *engine.Invocation) *Loaded {
 	return &heir
 }
 
+// InheritingForHooks returns the documents with the flags of an earlier run for the site's own variables, if its
+// hooks read them. Otherwise they would run with the defaults.
+func (l *Loaded) InheritingForHooks(earlier *engine.Invocation) *Loaded {
+	heir := l
+	for name := range usedBy(textsAtPlaces(slices.Concat(l.site, l.overlays)), flagVariablesOf(earlier)) {
+		if more := heir.Inheriting(name, earlier); !playbooks.Declares(name) && more.Validate() == nil {
+			heir = more
+		}
+	}
+	return heir
+}
+
 // flagVariablesOf returns the variables of --vars and --set that an earlier run had, as far as they can be read.
 func flagVariablesOf(earlier *engine.Invocation) map[string]schema.Value {
 	set, err := schema.ParseSet(earlier.Set)
