@@ -106,6 +106,7 @@ func (c *Cluster) catchUp(r *history.Run) bool {
 	now := newCluster(r.Origin.Invocation, lastSign(r))
 	now.Machine, now.Checked, now.Locks, now.memory.Access = r.Origin.Machine, lastSign(r), c.Locks, c.memory.Access
 	now.add(replay.Report(), r.Origin.Invocation)
+	now.memory.isGone = now.key().IsGone()
 	now.visit.isSilent = true // A run that was killed has sent nothing.
 	if now.Run != nil && r.Finished.IsZero() {
 		now.Run.Outcome = CutOff

@@ -266,6 +266,12 @@ func TestInventoryLeadsToAnotherCluster(t *testing.T) {
 				require.Contains(t, west.certbook("certbook resume -i - "+unfinished).output, "changed since it was started")
 				return
 			}
+			require.Contains(t, west.certbook("certbook resume"+west.hosts).output, "has another inventory")
+			west.failHook("m2", "before_host")
+			west.certbook("certbook run" + west.flags)
+			require.Contains(t, east.certbook("certbook resume -i "+east.inventory).output, "resuming run "+unfinished)
+			west.must("certbook run check --break-lock --cluster west" + west.hosts)
+
 			east.shell(east.box.Dir, `cp "$1" inventory.yaml`, west.inventory)
 			west.must("certbook run --cluster west -i " + east.inventory)
 			status := west.certbook("certbook status").output

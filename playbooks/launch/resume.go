@@ -8,17 +8,21 @@ import (
 	"time"
 
 	"certbook/actions/certs/overview"
+	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema/display"
 )
 
-// Resume prepares the rest of a run that was interrupted or has failed; "" is the newest one. It
-// uses the documents of that run, which must be unchanged.
+// Resume prepares the rest of a run that was interrupted or has failed; "" is the newest one, and first that
+// of the inventory if the options have one. It uses the documents of that run, which must be unchanged.
 func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	if err := c.notKubeconfig(name); err != nil {
 		return nil, err
+	}
+	if name == "" && c.opt.Inventory != "" {
+		name = c.lastStopped(ctx)
 	}
 	past, err := c.runs().Resume(name)
 	if err != nil {
@@ -46,6 +50,16 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	j.earlier.wasUnattended = c.wasUnattended(j.earlier.firstAttempt)
 	j.earlier.isResumedByHand = c.opt.Rollout == ""
 	return j, nil
+}
+
+// lastStopped returns the ID of the run that has stopped on the cluster that the options name, or "".
+func (c *Cluster) lastStopped(ctx context.Context) string {
+	runs := c.allRuns()
+	_, keys := nextstep.Adviser{Origin: engine.Origin{Invocation: c.identity(ctx)}, Runs: c.runs()}.Recognize(nil, runs)
+	if stopped, found := status.LastStopped(runs, keys.Has); found {
+		return stopped.Last().ID
+	}
+	return ""
 }
 
 // withMovedInventory returns the flags of an earlier run. If its inventory no longer exists, they have the present one.

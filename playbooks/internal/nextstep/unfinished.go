@@ -39,6 +39,10 @@ func (a Adviser) AfterEdit(err error, operation history.Operation) error {
 	if !errors.As(err, &cause) {
 		return err
 	}
+	logged := history.KeyOf(operation.Last().Origin.Invocation)
+	if !logged.HasPathOf(history.KeyOf(a.Origin.Invocation)) && !logged.IsGone() {
+		return display.Errorf("run %s has another inventory, %s; 'certbook status' shows which run each cluster has", operation.Last().ID, logged.Inventory)
+	}
 	stopped := status.Stopped{Operation: operation}
 	if stopped.Finish(a.Scope()).Verb == advice.VerbResume { // The status cannot see this change.
 		stopped.Edited = display.Message("one of its files")
