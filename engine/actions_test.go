@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"certbook/engine"
@@ -292,7 +293,7 @@ func (laterAction) Check(context.Context, engine.Probe) (engine.Result, error) {
 }
 
 func registry() engine.Registry {
-	return engine.Registry{
+	all := engine.Registry{
 		"later":   {New: func(engine.Workspace) engine.Action { return &laterAction{} }, Postpones: true},
 		"give":    {New: func(engine.Workspace) engine.Action { return &giveAction{} }},
 		"take":    {New: func(engine.Workspace) engine.Action { return &takeAction{} }},
@@ -310,4 +311,6 @@ func registry() engine.Registry {
 		"restart": {New: func(engine.Workspace) engine.Action { return &restartAction{} }, Outputs: seen{}, OnlyRestarts: true},
 		"say":     {New: func(engine.Workspace) engine.Action { return &sayAction{} }},
 	}
+	maps.Copy(all, optionalActions())
+	return all
 }

@@ -11,9 +11,27 @@ import (
 )
 
 // restartAction sets a key. It is refused where the key "broken" is set, and its preparation is the command "pull".
-type restartAction struct{ setAction }
+type restartAction struct {
+	setAction
+	Omit bool `yaml:"omit" doc:"it restarts nothing"`
+}
 
-func (a *restartAction) MayRestart() []string                           { return []string{a.Key} }
+func (a *restartAction) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	if a.Omit {
+		return engine.Result{}, nil
+	}
+	return a.setAction.Check(ctx, p)
+}
+
+func (a *restartAction) MayRestart() []string {
+	if a.Omit {
+		return nil
+	}
+	return []string{a.Key}
+}
+
+func (a *restartAction) Follow() {}
+
 func (a *restartAction) MayNotStart(context.Context, engine.Probe) bool { return true }
 
 func (a *restartAction) CheckStart(
