@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"certbook/engine/language"
+	"certbook/internal/contract"
 	"certbook/schema/advice"
 )
 
@@ -162,82 +163,29 @@ const (
 	RepeatAsks                 // it only asks again
 )
 
-// The remaining optional methods are for Certbook's own actions, so their interfaces are not exported, and may change.
-// An action asserts them by their copies in actions/internal/hostio/optional.
+// The remaining optional methods are only for Certbook's own actions. internal/contract/optional.go describes them.
+type (
+	rehearser    = contract.Rehearser[Probe]                  // It tells before its turn that it would fail.
+	startChecker = contract.StartChecker[Probe, Host, Change] // It tells whether a process would start again.
+	stateKeeper  = contract.StateKeeper[Probe]                // Its rollback needs the state from before the run.
+	noteTaker    = contract.NoteTaker[Host]                   // It keeps notes on the host for later runs.
+	describer    = contract.Describer                         // It has facts that depend on its arguments.
+)
 
-// rehearser is an action whose Apply can fail for a reason that Check does not look for, such as a missing program.
-// A run finds that out by trying, so only a plan pays for the question.
-type rehearser interface {
-	// Rehearse is called after a Check that has found changes, or whose query has failed.
-	// Its error counts only if it is a [refusal].
-	Rehearse(ctx context.Context, p Probe) error
+// descriptionOf returns what an action says about itself. The action may be nil.
+func descriptionOf(action Action) contract.Description {
+	if described, ok := action.(describer); ok {
+		return described.Describe()
+	}
+	return contract.Description{}
 }
 
-// earlyRefuser is an action that a plan asks even if it cannot know whether the step will run.
-type earlyRefuser interface {
-	// Refusal returns the error that Check would have, if that may be a refusal.
-	Refusal(ctx context.Context, p Probe) error
-}
-
-// optionalWriter is an action whose arguments may say that a file which cannot be written does not fail the step.
-type optionalWriter interface {
-	// IsOptional reports whether they do. Such a file then does not fail a plan either.
-	IsOptional() bool
-}
-
-// predictor is an action whose outputs say what later steps will do, for the conditions of a backup or a drain.
-// It gets those steps from the engine, so that it sees the arguments that overlays have given them.
-type predictor interface {
-	// SeeLaterSteps is called before Check, with [stepRun.laterActions].
-	SeeLaterSteps(func(ctx context.Context, like Action, outputs any) (actions []Action, complete bool))
-}
-
-// leftoverIgnorer is an action whose Check could take what a failed Apply has left for a success.
-type leftoverIgnorer interface {
-	// IgnoreLeftovers is called before Check if the step was applied before, and has not succeeded. That was in an
-	// earlier try, or in the run that this one resumes.
-	IgnoreLeftovers()
-}
-
-// noteTaker is an action that keeps what its Check has seen in [LockDir], for later runs. Like the lock, such notes are
-// no change of the host, so they are neither logged nor rolled back. A plan takes none.
-type noteTaker interface {
-	TakeNotes(ctx context.Context, h Host)
-}
-
-// printer is an action that has a text for people, such as a value or the output of a command. The terminal, the
-// log and the report show it however the step ends.
-type printer interface {
-	Printed() string
-}
-
-// startChecker is a Restarter that can tell whether a process would start again. See run_restarts.go.
-type startChecker interface {
-	// MayNotStart is a quick look at all that MayRestart has named. It has the same arguments as that, and
-	// must not change the action. Unless it returns true, the run does not work out in advance what the step restarts.
-	MayNotStart(ctx context.Context, p Probe) bool
-
-	// CheckStart is called after a Check that has found changes. It returns an error if those would stop a process
-	// that does not start again. Otherwise prepare, which may be nil, gets what the start needs, such as an image.
-	// That must be harmless, because it is not rolled back.
-	CheckStart(ctx context.Context, p Probe, changes []Change) (prepare func(context.Context, Host) error, err error)
-}
-
-// stateKeeper is a [Follower] whose rollback depends on the state that its object had before the run, as a service
-// that was stopped must be stopped again. Its own Check comes too late for that, because any earlier step may change
-// it.
-type stateKeeper interface {
-	// ReadState returns that state, or nil. An argument that depends on another step is still empty.
-	ReadState(ctx context.Context, p Probe) map[string]string
-
-	// RecallState gives it to the action that runs, which logs it in [Change.Before]. A later rollback passes those.
-	RecallState(details map[string]string)
-}
-
-// undoDescriber is an [Undoer] that can say what its Revert does.
-type undoDescriber interface {
-	// UndoLine returns the command or request, for the plan of a rollback.
-	UndoLine() string
+// queryOf returns the command line of an action that only runs a query, or "".
+func queryOf(action Action) string {
+	if querier, ok := action.(Querier); ok {
+		return querier.QueryLine()
+	}
+	return ""
 }
 
 // Result is what Check returns.
@@ -330,17 +278,4 @@ type Cost struct {
 	Stops string        // the service that is down meanwhile
 
 	Restores string // the service that is down until the change is made
-}
-
-// pruner is an action that removes old versions of files on the controller, which the engine cannot reach.
-type pruner interface {
-	// Pruned names what Apply has removed. Before Apply, it names what that would remove.
-	Pruned() []string
-}
-
-// useVerifier is an action that fails while a process uses an old file.
-type useVerifier interface {
-	// WithoutRestarts returns nil if the step cannot fail. Otherwise the function that it returns tells whether the
-	// step will fail once the pending files are written, if nothing is restarted.
-	WithoutRestarts() func(context.Context, Probe) error
 }

@@ -131,10 +131,7 @@ func argumentsOf(a Action) any {
 
 // effect returns the effect of an action with its arguments.
 func (s Spec) effect(a Action) Effect {
-	if querier, ok := a.(Querier); ok && querier.QueryLine() != "" {
-		return Reads
-	}
-	if _, applies := a.(Applier); !applies {
+	if _, applies := a.(Applier); !applies || queryOf(a) != "" {
 		return Reads
 	}
 	if undoer, ok := a.(Undoer); ok && undoer.Rollback() == NothingToRevert {

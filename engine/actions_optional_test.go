@@ -6,9 +6,16 @@ import (
 	"strings"
 
 	"certbook/engine"
+	"certbook/internal/contract"
 )
 
 // These actions have the optional methods that only Certbook's own actions may have.
+
+type view = contract.View[engine.Probe, engine.Action, engine.Change]
+
+func viewOf(p engine.Probe) view {
+	return p.(contract.Viewer[engine.Probe, engine.Action, engine.Change]).RunView()
+}
 
 // refusedError is an error that only a change of some paths can mend.
 type refusedError struct {
@@ -52,15 +59,9 @@ func (a *pickyAction) Check(ctx context.Context, p engine.Probe) (engine.Result,
 
 func (a *pickyAction) Rehearse(context.Context, engine.Probe) error { return a.failureAt("rehearsal") }
 
-func (a *pickyAction) Refusal(ctx context.Context, p engine.Probe) error {
-	if !a.Early {
-		return nil
-	}
-	_, err := a.Check(ctx, p)
-	return err
+func (a *pickyAction) Describe() contract.Description {
+	return contract.Description{IsOptional: a.Optional, IsCheckedEarly: a.Early}
 }
-
-func (a *pickyAction) IsOptional() bool { return a.Optional }
 
 // refuseReadOnlyFiles is the CheckFiles of pickyAction.
 func refuseReadOnlyFiles(_ context.Context, _ engine.Probe, changes []engine.Change) error {
@@ -80,16 +81,15 @@ func (a *verifyAction) Check(context.Context, engine.Probe) (engine.Result, erro
 	return engine.Result{}, nil
 }
 
-func (a *verifyAction) WithoutRestarts() func(context.Context, engine.Probe) error {
-	if a.Disabled {
-		return nil
+func (a *verifyAction) Describe() contract.Description {
+	return contract.Description{VerifiesUse: !a.Disabled}
+}
+
+func (a *verifyAction) Rehearse(ctx context.Context, p engine.Probe) error {
+	if files, _ := p.ReadFiles(ctx, a.File); files[0].Pending {
+		return errors.New("nothing would load " + a.File)
 	}
-	return func(ctx context.Context, p engine.Probe) error {
-		if files, _ := p.ReadFiles(ctx, a.File); files[0].Pending {
-			return errors.New("nothing would load " + a.File)
-		}
-		return nil
-	}
+	return nil
 }
 
 // talkAction is a commandAction that has texts for people, and keeps notes.
@@ -98,9 +98,9 @@ type talkAction struct {
 	Notes bool `yaml:"notes"`
 }
 
-func (a *talkAction) Printed() string  { return "said " + a.Key + "\r\n" }
-func (a *talkAction) UndoLine() string { return "unsay " + a.Key }
-func (a *talkAction) Pruned() []string { return []string{"old " + a.Key} }
+func (a *talkAction) Describe() contract.Description {
+	return contract.Description{Printed: "said " + a.Key + "\r\n", Undo: "unsay " + a.Key, Pruned: []string{"old " + a.Key}}
+}
 
 func (a *talkAction) TakeNotes(ctx context.Context, h engine.Host) {
 	if a.Notes {
@@ -130,33 +130,22 @@ func (a *serviceAction) Check(ctx context.Context, p engine.Probe) (engine.Resul
 }
 
 // createAction is a putAction that takes any value of its key for a success, unless an Apply of it has failed.
-type createAction struct {
-	putAction
-	hasFailed bool
-}
-
-func (a *createAction) IgnoreLeftovers() { a.hasFailed = true }
+type createAction struct{ putAction }
 
 func (a *createAction) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	res, err := a.putAction.Check(ctx, p)
-	if len(res.Changes) > 0 && res.Changes[0].From != "" && !a.hasFailed {
+	if len(res.Changes) > 0 && res.Changes[0].From != "" && !viewOf(p).WasApplied() {
 		res.Changes = nil
 	}
 	return res, err
 }
 
 // predictAction outputs the keys that later steps of putAction will set.
-type predictAction struct {
-	later func(context.Context, engine.Action, any) ([]engine.Action, bool)
-}
+type predictAction struct{}
 
-func (a *predictAction) SeeLaterSteps(later func(context.Context, engine.Action, any) ([]engine.Action, bool)) {
-	a.later = later
-}
-
-func (a *predictAction) Check(ctx context.Context, _ engine.Probe) (engine.Result, error) {
+func (a *predictAction) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	out := seen{Have: "predicted"}
-	actions, complete := a.later(ctx, &putAction{}, out)
+	actions, complete := viewOf(p).MayFollow(ctx, &putAction{}, out)
 	for _, action := range actions {
 		out.Names = append(out.Names, action.(*putAction).Key)
 	}

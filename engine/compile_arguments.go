@@ -101,8 +101,8 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 		bound.startChecker, _ = action.(startChecker)
 	}
 	bound.stateKeeper, _ = action.(stateKeeper)
-	if verifier, ok := action.(useVerifier); ok && len(ev.deferred) == 0 {
-		bound.withoutRestarts = verifier.WithoutRestarts()
+	if descriptionOf(action).VerifiesUse && len(ev.deferred) == 0 {
+		bound.useVerifier = action.(rehearser)
 	}
 	hasNoErrors := decoder.Empty() && b.errs.Len() == errsBefore
 	if hasNoErrors && len(ev.deferred) == 0 { // Validate would mistake a deferred value for a missing one.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/engine/language"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/advice"
 )
@@ -105,7 +106,7 @@ func (s Spec) withDeprecated() Spec {
 func (x *execution) gather(ctx context.Context, p Probe) (any, error) {
 	facts := x.plan.facts
 	if x.Gather != nil {
-		found, err := x.Gather(ctx, readOnly{p})
+		found, err := x.Gather(ctx, readOnly{p, contract.Outside[Probe, Action, Change]{}})
 		if err != nil {
 			return nil, fmt.Errorf("facts: %w", err)
 		}

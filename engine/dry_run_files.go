@@ -40,7 +40,7 @@ func (s *stepRun) isBelowFile(name string) bool {
 
 // rehearseFiles returns the error that a run is certain to have when it writes the files of some changes, or nil.
 func (s *stepRun) rehearseFiles(ctx context.Context, action Action, changes []Change) error {
-	if writer, ok := action.(optionalWriter); ok && writer.IsOptional() {
+	if descriptionOf(action).IsOptional {
 		return nil
 	}
 	writesRegularFiles := s.step.spec.CheckFiles != nil
@@ -60,7 +60,7 @@ func (s *stepRun) rehearseFiles(ctx context.Context, action Action, changes []Ch
 	if !writesRegularFiles {
 		return nil
 	}
-	if err := s.step.spec.CheckFiles(ctx, readOnly{s.recorder()}, changes); s.isCertain(err) {
+	if err := s.step.spec.CheckFiles(ctx, s.readOnly(s.recorder()), changes); s.isCertain(err) {
 		return err
 	}
 	return nil

@@ -79,11 +79,10 @@ func (s *stepRun) refusalOfArguments(ctx context.Context) error {
 		return nil
 	}
 	action, _ := s.newAction() // The condition may be there to keep the step from reading a missing output.
-	refuser, ok := action.(earlyRefuser)
-	if !ok {
+	if !descriptionOf(action).IsCheckedEarly {
 		return nil
 	}
-	err := refuser.Refusal(ctx, readOnly{s.recorder()})
+	_, err := action.Check(ctx, s.readOnly(s.recorder()))
 	if refused, ok := errors.AsType[refusal](err); ok && len(refused.DependsOn()) == 0 {
 		return err
 	}

@@ -12,7 +12,7 @@ func (s *stepRun) rehearse(ctx context.Context, action Action, p Probe) error {
 	if !ok {
 		return nil
 	}
-	err := r.Rehearse(ctx, readOnly{p})
+	err := r.Rehearse(ctx, s.readOnly(p))
 	if !s.isCertain(err) {
 		return nil
 	}

@@ -20,11 +20,11 @@ import (
 
 // preview finds out what the step would change.
 func (s *stepRun) preview(ctx context.Context, action Action) {
-	if querier, ok := action.(Querier); ok && querier.QueryLine() != "" && !s.Queries {
+	if queryOf(action) != "" && !s.Queries {
 		if err := s.rehearse(ctx, action, s.recorder()); err != nil {
 			s.fail(ctx, err, Result{})
 		} else {
-			s.withholdQuery(querier.QueryLine())
+			s.withholdQuery(queryOf(action))
 		}
 		return
 	}
@@ -60,7 +60,7 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 		}
 		s.warnOfRestart(checking, action, probe, res.Changes)
 	}
-	if querier, ok := action.(Querier); ok && querier.QueryLine() != "" && err != nil {
+	if queryOf(action) != "" && err != nil {
 		err = cmp.Or(s.rehearse(checking, action, probe), err) // Its program may not exist.
 	}
 	onlyReads := s.step.spec.effect(action) == Reads

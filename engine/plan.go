@@ -2,7 +2,6 @@ package engine
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -115,6 +114,11 @@ type PlannedPlay struct {
 // Hosts returns the hosts of all batches.
 func (p PlannedPlay) Hosts() []string { return slices.Concat(p.Batches...) }
 
+// hasHost reports whether one of the batches has a host.
+func (p PlannedPlay) hasHost(name string) bool {
+	return slices.ContainsFunc(p.Batches, func(batch []string) bool { return slices.Contains(batch, name) })
+}
+
 // hostsFromBatchOf returns the hosts in the batch of a host and in the later batches. It includes those that
 // earlier attempts have finished.
 func (p PlannedPlay) hostsFromBatchOf(host string) []string {
@@ -185,11 +189,10 @@ type boundStep struct {
 	repeat    Repeat
 	postponer Action // see HostStep.Action
 
-	startChecker startChecker // the action with the arguments that are known before the run, or nil
-
-	stateKeeper stateKeeper // It is nil for most actions.
-
-	withoutRestarts func(context.Context, Probe) error // see useVerifier
+	// These are the action with the arguments that are known before the run. They are nil for most actions.
+	startChecker startChecker
+	stateKeeper  stateKeeper
+	useVerifier  rehearser // see [contract.Description].VerifiesUse
 
 	mayRestart []string // see Restarter
 	isExcused  bool     // An earlier release has begun the run with arguments that a new run must not have.

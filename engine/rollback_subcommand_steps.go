@@ -62,10 +62,7 @@ func (s *stepRun) newUndoAction(attempts []Attempt) (Action, error) {
 		follower.Follow()
 		return follower, nil
 	}
-	change := Change{Subject: s.step.ID, To: "undone"}
-	if command, ok := action.(undoDescriber); ok {
-		change.Why = command.UndoLine()
-	}
+	change := Change{Subject: s.step.ID, To: "undone", Why: descriptionOf(action).Undo}
 	undo := func(ctx context.Context, h Host) error { return s.revertEarlierAttempts(ctx, h, action, attempts) }
 	return &undoAction{original: action, change: change, undo: undo}, err
 }

@@ -1,9 +1,6 @@
 package engine
 
-import (
-	"context"
-	"slices"
-)
+import "context"
 
 // recallFirstState gives an action the state from before the run. The first step on a host reads it for all steps. A
 // resumed run reads none, because its earlier attempts may have changed it.
@@ -19,15 +16,14 @@ func (s *stepRun) recallFirstState(ctx context.Context, action Action) {
 
 func (s *stepRun) readFirstStates(ctx context.Context) {
 	s.h.firstStates = map[string]map[string]string{}
-	hasHost := func(batch []string) bool { return slices.Contains(batch, s.h.name) }
 	for i := range s.plan.Plays {
 		play := &s.plan.Plays[i]
-		if !slices.ContainsFunc(play.Batches, hasHost) {
+		if !play.hasHost(s.h.name) {
 			continue
 		}
 		for _, step := range stepsOn(s.h.name, play.Steps, play.Finally) {
 			if bound := step.bound(s.h.name); bound != nil && bound.stateKeeper != nil {
-				s.h.firstStates[step.ID] = bound.stateKeeper.ReadState(ctx, readOnly{s.recorder()})
+				s.h.firstStates[step.ID] = bound.stateKeeper.ReadState(ctx, s.readOnly(s.recorder()))
 			}
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"reflect"
 	"slices"
 
 	"certbook/engine/language"
@@ -70,26 +69,31 @@ func (s *stepRun) lookAhead(ctx context.Context) placeChange {
 	return f.outcome
 }
 
-// laterSteps returns the steps of the playbook that the host has yet to run after this one.
-func (s *stepRun) laterSteps() []*stepRun {
-	var later []*stepRun
+// stepsAfter returns the steps that the host has yet to run after this one.
+func (s *stepRun) stepsAfter() (later []*stepRun) {
 	isLater := false
 	for i := range s.plan.Plays {
 		play := &s.plan.Plays[i]
-		if !slices.Contains(play.Hosts(), s.h.name) || slices.Contains(play.ended, s.h.name) {
+		if !play.hasHost(s.h.name) || slices.Contains(play.ended, s.h.name) {
 			continue
 		}
 		for _, step := range stepsOn(s.h.name, play.Steps) {
-			isOfPlaybook := step.placed == nil && step.own == nil && step.original == nil
-			if isLater && isOfPlaybook {
+			if isLater {
 				later = append(later, &stepRun{
-					execution: s.execution, play: play, step: step, h: s.h, isForeseen: s.isForeseen,
+					execution: s.execution, play: play, step: step, h: s.h, isAhead: true, isBeforePlay: s.isBeforePlay,
 				})
 			}
 			isLater = isLater || step.ID == s.step.ID
 		}
 	}
 	return later
+}
+
+// laterSteps is stepsAfter without the hooks, and without the steps that a rollback adds.
+func (s *stepRun) laterSteps() []*stepRun {
+	return slices.DeleteFunc(s.stepsAfter(), func(later *stepRun) bool {
+		return later.step.placed != nil || later.step.own != nil || later.step.original != nil
+	})
 }
 
 // check finds the result of a later step, unless that was already tried.
@@ -133,8 +137,7 @@ func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error
 	if err != nil {
 		return nil, err
 	}
-	querier, ok := action.(Querier)
-	if isQuery := ok && querier.QueryLine() != ""; isQuery || bound.effect == Waits || s.step.On != "" {
+	if queryOf(action) != "" || bound.effect == Waits || s.step.On != "" {
 		return nil, errUnknown
 	}
 	if timeout := s.timeout(action); timeout > 0 {
@@ -177,7 +180,7 @@ func (f *foresight) wouldRun(ctx context.Context, s *stepRun) (bool, error) {
 func (f *foresight) resolve(ctx context.Context, s *stepRun, exprs ...*language.Expression) error {
 	for _, e := range exprs {
 		for _, other := range f.later {
-			if s.isForeseen && slices.Contains(e.RemoteSteps, other.step.documentID) {
+			if s.isBeforePlay && slices.Contains(e.RemoteSteps, other.step.documentID) {
 				return errUnknown // A run must not be refused on the results that other hosts do not have yet.
 			}
 			if !slices.Contains(e.Steps, other.step.documentID) {
@@ -219,84 +222,4 @@ func (f *foresight) forget() {
 	defer s.mu.Unlock()
 	s.h.results = f.earlier
 	delete(s.views, s.h.name)
-}
-
-// laterActions returns the actions of the later steps that may run on the host, and have the same type as like.
-// Their conditions and arguments see outputs as those of the present step. complete is false if the arguments of
-// such a step are not known yet.
-func (s *stepRun) laterActions(ctx context.Context, like Action, outputs any) (actions []Action, complete bool) {
-	f := s.newForesight(s.laterSteps())
-	defer f.forget()
-	f.assume(s, &stepResult{status: StatusOK, outputs: outputs})
-	complete = true
-	for _, later := range f.later {
-		if later.step.spec.Arguments() != reflect.TypeOf(like).Elem() {
-			continue
-		}
-		if runs, err := f.wouldRun(ctx, later); err == nil && !runs {
-			continue
-		}
-		if action, err := f.actionOf(ctx, later); err == nil {
-			actions = append(actions, action)
-		} else {
-			complete = false
-		}
-	}
-	return actions, complete
-}
-
-// An action can look ahead, too. It may then refuse to begin a change that a later step of its play could not
-// complete. The probes below pass the question on to the recorder, which knows the step.
-
-// forecaster is implemented by the Probe and the Host that a Runner gives to an action.
-type forecaster interface {
-	// Outlook returns the actions of the later steps that the play is sure to run on this host, as far as their
-	// arguments are known. hosts are those on which the present step will have run by then.
-	Outlook() (later []Action, hosts []string)
-}
-
-// Outlook implements forecaster.
-func (r *recorder) Outlook() (later []Action, hosts []string) {
-	s := r.s
-	for _, batch := range s.play.Batches {
-		hosts = append(hosts, batch...)
-		if slices.Contains(batch, s.h.name) {
-			break
-		}
-	}
-	present := slices.IndexFunc(s.play.Steps, func(step PlannedStep) bool { return step.documentID == s.step.documentID })
-	if present < 0 {
-		return nil, hosts
-	}
-	for i := present + 1; i < len(s.play.Steps); i++ {
-		for _, step := range s.play.Steps[i].itemsFor(s.h.name) {
-			if step.Off != "" || step.Warns || !s.impliesConditionOf(step) {
-				continue
-			}
-			next := &stepRun{execution: s.execution, play: s.play, step: step, h: s.h}
-			if action, err := next.newAction(); err == nil {
-				later = append(later, action)
-			}
-		}
-	}
-	return later, hosts
-}
-
-// impliesConditionOf reports whether a later step has no condition, or the same unchanging one as this step.
-func (s *stepRun) impliesConditionOf(later *PlannedStep) bool {
-	own, other := s.step.bound(s.h.name).when, later.bound(s.h.name).when
-	return other == nil || own != nil && other.Static() && other.Text == own.Text
-}
-
-// Outlook implements forecaster.
-func (r readOnly) Outlook() (later []Action, hosts []string) { return outlook(r.Probe) }
-
-// Outlook implements forecaster.
-func (f *planProbe) Outlook() (later []Action, hosts []string) { return outlook(f.Probe) }
-
-func outlook(p Probe) (later []Action, hosts []string) {
-	if f, ok := p.(forecaster); ok {
-		return f.Outlook()
-	}
-	return nil, nil
 }

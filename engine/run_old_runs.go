@@ -12,29 +12,6 @@ import (
 // This file is the only place where a run removes what earlier runs have left on a host, unless a step is there for
 // that purpose. So plans and summaries name every such removal.
 
-func (s *stepRun) prunedByAction() []string {
-	if action, ok := s.action.(pruner); ok {
-		return action.Pruned()
-	}
-	return nil
-}
-
-// HasAction reports whether the playbook has a step with an action for this host.
-func (r readOnly) HasAction(name string) bool {
-	s := r.step()
-	if s == nil {
-		return false
-	}
-	for _, play := range s.plan.Plays {
-		for _, step := range stepsOn(s.h.name, play.Steps) {
-			if step.Action == name && step.Off == "" && slices.Contains(play.Hosts(), s.h.name) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // removeOldRuns removes the directories of old runs after a step has made its changes, and records where the step
 // saves files. A failure is a warning, because the work of the step does not depend on this.
 func (s *stepRun) removeOldRuns(ctx context.Context) (removed, warnings []string) {
@@ -52,9 +29,9 @@ func (s *stepRun) removeOldRuns(ctx context.Context) (removed, warnings []string
 		_, err = host.Exec(ctx, Command{Argv: argv})
 	}
 	if err != nil {
-		return s.prunedByAction(), []string{oldRunsWarning(err)}
+		return descriptionOf(s.action).Pruned, []string{oldRunsWarning(err)}
 	}
-	return append(dirs, s.prunedByAction()...), nil
+	return append(dirs, descriptionOf(s.action).Pruned...), nil
 }
 
 // noteOperation tells later runs which attempt this one resumes, so that they keep the files of both.
@@ -72,7 +49,7 @@ func (s *stepRun) endInPlan(ctx context.Context, status Status, e Event, res Res
 	if err != nil {
 		e.Removed, res.Warnings = nil, append(slices.Clone(res.Warnings), oldRunsWarning(err))
 	}
-	e.Removed = append(e.Removed, s.prunedByAction()...)
+	e.Removed = append(e.Removed, descriptionOf(s.action).Pruned...)
 	s.end(status, e, res)
 }
 
@@ -91,7 +68,7 @@ func (s *stepRun) findOldRuns(ctx context.Context) (savesIn string, dirs []strin
 		return ReplacedDir, nil, nil
 	}
 	run := s.plan.Run
-	savesIn, dirs, err = s.step.spec.OldRuns(ctx, readOnly{s.recorder()}, s.actionAsFarAsKnown(), run.ID, s.play.vars[s.h.name].Vars)
+	savesIn, dirs, err = s.step.spec.OldRuns(ctx, s.readOnly(s.recorder()), s.actionAsFarAsKnown(), run.ID, s.play.vars[s.h.name].Vars)
 
 	// An operation is a run together with the runs that resume it. A rollback undoes them as one, so it needs the
 	// directories of all of them. The IDs of runs sort by time.

@@ -29,7 +29,7 @@ func (x *execution) checkOmittedRestarts(ctx context.Context, plays []PlannedPla
 			if runs, _ := f.wouldRun(ctx, s); !runs || mayBeRestarted || !s.plan.Run.Plan && s.waitsForItsPlay(&plays[0]) {
 				continue
 			}
-			if err := bound.withoutRestarts(ctx, readOnly{f.probe}); err != nil {
+			if err := bound.useVerifier.Rehearse(ctx, s.readOnly(f.probe)); err != nil {
 				s.refuse(ctx, err)
 				return
 			}
@@ -57,7 +57,7 @@ func (s *stepRun) omitsRestart() bool {
 
 // verifiesUse reports whether the step fails its host while a process uses an old file.
 func (s *stepRun) verifiesUse() bool {
-	return s.step.bound(s.h.name).withoutRestarts != nil && !s.step.Warns && !s.step.Once
+	return s.step.bound(s.h.name).useVerifier != nil && !s.step.Warns && !s.step.Once
 }
 
 // isOpaque reports whether a step may cause a restart without saying so, as a command, a plugin or any hook may.

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"sync"
 
@@ -12,87 +11,8 @@ import (
 // --limit, a resumed run and a rollback must not weaken that check, so the step can read every host of
 // the inventory, whether the run works on it or not. Nothing is changed or locked there.
 
-// hostFilter selects hosts by their groups in the inventory. active says whether the run works on the
-// host, and had seen no failure there when the play began.
-type hostFilter = func(groups []string, active bool) bool
-
-// hostObserver is implemented by the Probe and the Host that a Runner gives to an action.
-type hostObserver interface {
-	// OtherHosts returns the selected hosts except the step's own, for reading, by name. It leaves out
-	// hosts that cannot be reached, and those that --limit excludes by name. It asks wanted about
-	// every other host, one at a time, so a caller can tell how many are left out.
-	OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe
-
-	// OtherHost is the same for one host of the inventory. It returns nil where OtherHosts would leave it out.
-	OtherHost(ctx context.Context, name string) Probe
-
-	// InventoryEntry returns the name and the groups of the probe's own host.
-	InventoryEntry() (name string, groups []string)
-
-	// Variable returns the value of a variable for the probe's own host. It returns nil if the playbook does not read it.
-	Variable(name string) any
-}
-
-// IsPlan tells the Check of an action whether the run is a plan.
-func (r readOnly) IsPlan() bool {
-	_, isPlan := r.Probe.(*planProbe)
-	return isPlan
-}
-
-// Variable implements hostObserver.
-func (r *recorder) Variable(name string) any {
-	if !r.s.plan.Reads(name) {
-		return nil
-	}
-	host, _ := r.InventoryEntry()
-	return r.s.plan.Hosts[host].Vars[name]
-}
-
-// Variable implements hostObserver.
-func (r readOnly) Variable(name string) any { return variableOf(r.Probe, name) }
-
-// Variable implements hostObserver.
-func (f *planProbe) Variable(name string) any { return variableOf(f.Probe, name) }
-
-func variableOf(p Probe, name string) any {
-	if observer, ok := p.(hostObserver); ok {
-		return observer.Variable(name)
-	}
-	return nil
-}
-
-// InventoryEntry implements hostObserver.
-func (r *recorder) InventoryEntry() (name string, groups []string) {
-	name = cmp.Or(r.other, r.s.machine().name)
-	return name, r.s.plan.Hosts[name].Groups
-}
-
-// InventoryEntry implements hostObserver.
-func (r readOnly) InventoryEntry() (name string, groups []string) { return inventoryEntry(r.Probe) }
-
-// InventoryEntry implements hostObserver.
-func (f *planProbe) InventoryEntry() (name string, groups []string) { return inventoryEntry(f.Probe) }
-
-func inventoryEntry(p Probe) (name string, groups []string) {
-	if observer, ok := p.(hostObserver); ok {
-		return observer.InventoryEntry()
-	}
-	return "", nil
-}
-
-// OtherHosts implements hostObserver.
-func (r *recorder) OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe {
-	return r.observe(ctx, func(_ string, groups []string, active bool) bool { return wanted(groups, active) })
-}
-
-// OtherHost implements hostObserver.
-func (r *recorder) OtherHost(ctx context.Context, name string) Probe {
-	return r.observe(ctx, func(other string, _ []string, _ bool) bool { return other == name })[name]
-}
-
 // observe connects to the wanted hosts for reading.
-func (r *recorder) observe(ctx context.Context, wanted func(name string, groups []string, active bool) bool) map[string]Probe {
-	s := r.s
+func (s *stepRun) observe(ctx context.Context, wanted func(name string, groups []string, active bool) bool) map[string]Probe {
 	var mu sync.Mutex
 	var dialing sync.WaitGroup
 	probes := map[string]Probe{}
@@ -111,45 +31,16 @@ func (r *recorder) observe(ctx context.Context, wanted func(name string, groups 
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			probes[name] = readOnly{&recorder{Host: conn, s: s, other: name}}
+			probes[name] = s.readOther(name, conn)
 		})
 	}
 	dialing.Wait()
 	return probes
 }
 
-// OtherHosts implements hostObserver.
-func (r readOnly) OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe {
-	return otherHosts(ctx, r.Probe, wanted)
-}
-
-// OtherHosts implements hostObserver.
-func (f *planProbe) OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe {
-	return otherHosts(ctx, f.Probe, wanted)
-}
-
-func otherHosts(ctx context.Context, p Probe, wanted hostFilter) map[string]Probe {
-	if observer, ok := p.(hostObserver); ok {
-		return observer.OtherHosts(ctx, wanted)
-	}
-	return nil
-}
-
-// OtherHost implements hostObserver.
-func (r readOnly) OtherHost(ctx context.Context, name string) Probe {
-	return otherHost(ctx, r.Probe, name)
-}
-
-// OtherHost implements hostObserver.
-func (f *planProbe) OtherHost(ctx context.Context, name string) Probe {
-	return otherHost(ctx, f.Probe, name)
-}
-
-func otherHost(ctx context.Context, p Probe, name string) Probe {
-	if observer, ok := p.(hostObserver); ok {
-		return observer.OtherHost(ctx, name)
-	}
-	return nil
+// readOther returns another host as a step may read it.
+func (s *stepRun) readOther(name string, conn Host) Probe {
+	return readOnly{&recorder{Host: conn, s: s}, stepView{s, name}}
 }
 
 // observedHosts has the connections through which steps read other hosts. They cannot use hostState,
@@ -239,7 +130,7 @@ func (r *recorder) ReadSecretOf(ctx context.Context, host, path string) ([]byte,
 // Peer implements Peers.
 func (r *recorder) Peer(host string) (Probe, error) {
 	other, err := r.peer(host)
-	return readOnly{&recorder{Host: other, s: r.s, other: host}}, err
+	return r.s.readOther(host, other), err
 }
 
 func (r *recorder) peer(host string) (Host, error) {

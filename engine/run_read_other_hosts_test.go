@@ -16,9 +16,7 @@ import (
 type observer struct{ all, active *[]string }
 
 func (a *observer) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	others := p.(interface {
-		OtherHosts(context.Context, func(groups []string, active bool) bool) map[string]engine.Probe
-	}).OtherHosts
+	others := viewOf(p).OtherHosts
 	masters := others(ctx, func(groups []string, _ bool) bool { return slices.Contains(groups, "masters") })
 	for _, probe := range masters {
 		if _, changes := probe.(engine.Host); changes {

@@ -11,21 +11,32 @@ import (
 
 // readOnly hides everything of a host except its Probe, so that a type assertion to
 // Host fails.
-type readOnly struct{ Probe }
+type readOnly struct {
+	Probe
+	view runView
+}
+
+// readOnly returns a probe as the step's action gets it.
+func (s *stepRun) readOnly(p Probe) Probe { return readOnly{p, stepView{s: s}} }
 
 // LookAs implements Probe.
-func (r readOnly) LookAs(user string) Probe { return readOnly{r.Probe.LookAs(user)} }
+func (r readOnly) LookAs(user string) Probe { return readOnly{r.Probe.LookAs(user), r.view} }
+
+// RunView implements [contract.Viewer].
+func (r readOnly) RunView() runView { return r.view }
 
 // recorder is a host that logs its commands and writes as events.
 type recorder struct {
 	Host
 	s       *stepRun
-	other   string // the name of the host, if that is not the one on which the step runs
-	locking bool   // what it does is not a change, see RunLocker
+	locking bool // what it does is not a change, see RunLocker
 }
 
 // recorder returns the machine on which the step runs, as its action gets it.
 func (s *stepRun) recorder() *recorder { return &recorder{Host: s.machine().conn, s: s} }
+
+// RunView implements [contract.Viewer].
+func (r *recorder) RunView() runView { return stepView{s: r.s} }
 
 // command runs a command with the run's secrets masked in its output, and logs it.
 func (r *recorder) command(c Command, run func(Command) (Output, error)) (Output, error) {

@@ -29,7 +29,7 @@ func (s *stepRun) check(ctx context.Context, action Action, p Probe) (Result, er
 	}
 	ctx = context.WithValue(ctx, rememberedKey{}, s.remembered[s.h.name])
 	s.mu.Unlock()
-	return s.postponeInstead(action.Check(s.collectWarnings(ctx), readOnly{p}))
+	return s.postponeInstead(action.Check(s.collectWarnings(ctx), s.readOnly(p)))
 }
 
 // apply calls the Apply of an action. Even one that fails may have changed something.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"time"
 
 	"certbook/engine/internal/resume"
 	"certbook/schema/display"
@@ -43,7 +42,7 @@ func (s *stepRun) checkStart(ctx context.Context, action Action, p Probe, change
 	if !ok || len(changes) == 0 {
 		return nil, nil
 	}
-	return checker.CheckStart(s.collectWarnings(ctx), readOnly{p}, changes)
+	return checker.CheckStart(s.collectWarnings(ctx), s.readOnly(p), changes)
 }
 
 func (s *stepRun) prepare(ctx context.Context, prepare preparation) error {
@@ -163,11 +162,13 @@ func (x *execution) remainingSteps(plays []PlannedPlay, h *hostState) (steps []*
 			if verdict == resume.Skip || verdict == resume.MarkDone || step.Off != "" {
 				continue
 			}
-			steps = append(steps, &stepRun{execution: x, play: play, step: step, h: h, isForeseen: true})
+			steps = append(steps, &stepRun{execution: x, play: play, step: step, h: h, isAhead: true, isBeforePlay: true})
 		}
 	}
 	return steps
 }
+
+func (s *stepRun) checksStart() bool { return s.step.startChecker(s.h.name) != nil }
 
 // startChecker returns the step's action as far as it is known, or nil if it checks no restart on the host.
 func (s *PlannedStep) startChecker(host string) startChecker {
@@ -224,7 +225,7 @@ func (f *foresight) doubtsAnyStart(ctx context.Context) bool {
 	ctx = Recalling(ctx) // Most steps ask the same questions, which the host answers only once.
 	return slices.ContainsFunc(f.later, func(s *stepRun) bool {
 		checker := s.step.startChecker(s.h.name)
-		return checker != nil && checker.MayNotStart(ctx, readOnly{f.probe})
+		return checker != nil && checker.MayNotStart(ctx, s.readOnly(f.probe))
 	})
 }
 
@@ -265,48 +266,4 @@ func (s *stepRun) refuse(ctx context.Context, err error) {
 		s.h.outcome = OutcomePartial
 	}
 	s.event(Event{Kind: HostFinished, Outcome: s.h.outcome, Error: s.h.err.Error()})
-}
-
-// An action gets the following answers from its Probe.
-
-// step returns the step for which the probe was made, or nil.
-func (r readOnly) step() *stepRun {
-	p := r.Probe
-	if plan, ok := p.(*planProbe); ok {
-		p = plan.Probe
-	}
-	if own, ok := p.(*recorder); ok {
-		return own.s
-	}
-	return nil
-}
-
-// IsRepair reports whether 'certbook repair' has started the run.
-func (r readOnly) IsRepair() bool { return r.step() != nil && r.step().isRepair }
-
-// SoFar returns how long the run has taken, and what its steps have changed on the host, or would have in a plan.
-func (r readOnly) SoFar() (took time.Duration, changes []Change) {
-	s := r.step()
-	if s == nil {
-		return 0, nil
-	}
-	took = s.Now().Sub(s.began)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, play := range s.plan.Plays {
-		for _, step := range stepsOn(s.h.name, play.Steps) {
-			changes = append(changes, s.changesOf(s.h.name, step.ID)...)
-		}
-	}
-	return took, changes
-}
-
-// ChecksStartOf reports whether the run has a step that makes sure that a process starts again, before it restarts
-// that.
-func (r readOnly) ChecksStartOf(process string) bool {
-	s := r.step()
-	return s != nil && slices.ContainsFunc(s.laterSteps(), func(later *stepRun) bool {
-		checks := later.step.Off == "" && later.step.startChecker(s.h.name) != nil
-		return checks && slices.Contains(later.step.bound(s.h.name).mayRestart, process)
-	})
 }

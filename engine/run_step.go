@@ -39,8 +39,13 @@ type stepRun struct {
 	dirtyBefore bool // The host was dirty before the step.
 	undoing     bool // The Revert of its action is being called.
 	reverting   bool // The step is being rolled back together with its play.
-	isForeseen  bool // The step is only asked what it would do, long before its turn.
+
+	isAhead      bool // The step is only asked what it would do, before its turn; see forecast.go.
+	isBeforePlay bool // No other step asks that, but the check before the first change.
 }
+
+// bound returns the step as it is bound to its host.
+func (s *stepRun) bound() *boundStep { return s.step.bound(s.h.name) }
 
 // step runs one step on one host.
 func (x *execution) step(ctx context.Context, p *PlannedPlay, step *PlannedStep, h *hostState) {
@@ -174,23 +179,13 @@ func (s *stepRun) actionIn(run string) (Action, error) {
 	if err := s.checkLostOutputs(exprs...); err != nil {
 		return nil, err
 	}
-	action, err := s.step.action(run, s.h.name, s.values(exprs...), s.secrets, s.explainExpression)
-	if p, ok := action.(predictor); ok {
-		p.SeeLaterSteps(s.laterActions)
-	}
-	if ignorer, ok := action.(leftoverIgnorer); ok {
-		isRetry := s.intent != nil
-		if isRetry || s.plan.past.step(s.h.name, s.step.ID).unverified {
-			ignorer.IgnoreLeftovers()
-		}
-	}
-	return action, err
+	return s.step.action(run, s.h.name, s.values(exprs...), s.secrets, s.explainExpression)
 }
 
 // event emits an event of the step.
 func (s *stepRun) event(e Event) {
 	e.Host = s.h.name
-	if s.isForeseen { // With the name of the step, a resumed run would conclude that its play had begun.
+	if s.isBeforePlay { // With the name of the step, a resumed run would conclude that its play had begun.
 		s.emit(e)
 		return
 	}
@@ -233,9 +228,7 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 	if !res.Due.IsZero() {
 		s.h.due = res.Due
 	}
-	if p, ok := s.action.(printer); ok {
-		e.Printed = strings.TrimRight(strings.ReplaceAll(p.Printed(), "\r\n", "\n"), "\n")
-	}
+	e.Printed = strings.TrimRight(strings.ReplaceAll(descriptionOf(s.action).Printed, "\r\n", "\n"), "\n")
 	s.recordUnknownFiles(status, e.Changes)
 	report := s.newReport(status, e, res)
 	s.h.reports = append(s.h.reports, report)

@@ -13,11 +13,11 @@ import (
 
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
 	"certbook/engine/language"
 	"certbook/engine/request"
+	"certbook/internal/contract"
 	"certbook/schema"
 )
 
@@ -94,11 +94,10 @@ step has undo or harmless. GET and HEAD need neither.`,
 }
 
 var (
-	_ engine.Repeater        = (*HTTPRequest)(nil)
-	_ engine.Undoer          = (*HTTPRequest)(nil)
-	_ engine.Validator       = (*HTTPRequest)(nil)
-	_ optional.Printer       = (*HTTPRequest)(nil)
-	_ optional.UndoDescriber = (*HTTPRequest)(nil)
+	_ engine.Repeater    = (*HTTPRequest)(nil)
+	_ engine.Undoer      = (*HTTPRequest)(nil)
+	_ engine.Validator   = (*HTTPRequest)(nil)
+	_ contract.Describer = (*HTTPRequest)(nil)
 )
 
 // Validate implements engine.Validator.
@@ -189,12 +188,15 @@ func (a *HTTPRequest) Apply(ctx context.Context, h engine.Host) error {
 	return nil
 }
 
-// Printed returns what the engine shows of the step.
-func (a *HTTPRequest) Printed() string {
-	if !a.LogOutput {
-		return ""
+// Describe returns what the engine shows of the step, and of its undo.
+func (a *HTTPRequest) Describe() (description contract.Description) {
+	if a.LogOutput {
+		description.Printed = a.answer
 	}
-	return a.answer
+	if a.Undo != nil {
+		description.Undo = a.Undo.String()
+	}
+	return description
 }
 
 // Repeat implements engine.Repeater.
@@ -204,9 +206,6 @@ func (a *HTTPRequest) Repeat() engine.Repeat {
 	}
 	return engine.RepeatActs
 }
-
-// UndoLine returns the request that Revert sends, for the plan of a rollback.
-func (a *HTTPRequest) UndoLine() string { return a.Undo.String() }
 
 // Rollback implements engine.Undoer.
 func (a *HTTPRequest) Rollback() engine.Rollback {

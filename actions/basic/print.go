@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"strings"
 
-	"certbook/actions/internal/hostio/optional"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/lazy"
 
@@ -36,7 +36,7 @@ that looks like a key, a token or a password is redacted.`,
 	}
 }
 
-var _ optional.Printer = (*printValue)(nil)
+var _ contract.Describer = (*printValue)(nil)
 
 // Check implements engine.Action.
 func (a *printValue) Check(context.Context, engine.Probe) (engine.Result, error) {
@@ -68,5 +68,7 @@ func isFlat(n *yaml.Node) bool {
 // bootstrapToken matches what 'kubeadm token create' prints. The engine only recognizes a token by its name.
 var bootstrapToken = lazy.Regexp(`\b[a-z0-9]{6}\.[a-z0-9]{16}\b`)
 
-// Printed returns what the engine shows of the step.
-func (a *printValue) Printed() string { return bootstrapToken().ReplaceAllString(a.text, "REDACTED") }
+// Describe returns what the engine shows of the step.
+func (a *printValue) Describe() contract.Description {
+	return contract.Description{Printed: bootstrapToken().ReplaceAllString(a.text, "REDACTED")}
+}

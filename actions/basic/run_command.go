@@ -7,10 +7,11 @@ import (
 	"strings"
 	"sync"
 
-	"certbook/actions/internal/hostio/optional"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
 	"certbook/engine/language"
+	"certbook/internal/contract"
 	"certbook/schema/display"
 
 	"github.com/expr-lang/expr"
@@ -87,14 +88,12 @@ stdin, because other users of the host can see argv and env.`,
 }
 
 var (
-	_ engine.Querier           = (*RunCommand)(nil)
-	_ engine.Repeater          = (*RunCommand)(nil)
-	_ engine.Undoer            = (*RunCommand)(nil)
-	_ engine.Validator         = (*RunCommand)(nil)
-	_ optional.LeftoverIgnorer = (*RunCommand)(nil)
-	_ optional.Printer         = (*RunCommand)(nil)
-	_ optional.Rehearser       = (*RunCommand)(nil)
-	_ optional.UndoDescriber   = (*RunCommand)(nil)
+	_ engine.Querier                   = (*RunCommand)(nil)
+	_ engine.Repeater                  = (*RunCommand)(nil)
+	_ engine.Undoer                    = (*RunCommand)(nil)
+	_ engine.Validator                 = (*RunCommand)(nil)
+	_ contract.Describer               = (*RunCommand)(nil)
+	_ contract.Rehearser[engine.Probe] = (*RunCommand)(nil)
 )
 
 // Validate implements engine.Validator.
@@ -162,7 +161,8 @@ func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 		changed := a.result.Changed && a.ChangedWhen != "true" // which is the default
 		return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput(), Noticed: changed}, err
 	}
-	mustRunAgain := a.hasFailed && !a.ran
+	// A command that has failed or was killed may have left an incomplete file.
+	mustRunAgain := !a.ran && (a.hasFailed || inrun.Of(p).WasApplied())
 	if a.Creates != "" && !mustRunAgain {
 		files, err := p.ReadFiles(ctx, a.Creates)
 		if err != nil {
@@ -214,9 +214,6 @@ func (a *RunCommand) withLeftover(ctx context.Context, p engine.Probe, failure e
 		failure, a.Creates)
 }
 
-// IgnoreLeftovers makes the command run even if the path in Creates exists.
-func (a *RunCommand) IgnoreLeftovers() { a.hasFailed = true }
-
 // Repeat implements engine.Repeater.
 func (a *RunCommand) Repeat() engine.Repeat {
 	if a.Creates != "" {
@@ -224,9 +221,6 @@ func (a *RunCommand) Repeat() engine.Repeat {
 	}
 	return engine.RepeatActs
 }
-
-// UndoLine returns the command that Revert runs, for the plan of a rollback.
-func (a *RunCommand) UndoLine() string { return engine.Command{Argv: a.Undo}.Line() }
 
 // Rollback implements engine.Undoer.
 func (a *RunCommand) Rollback() engine.Rollback {
@@ -282,10 +276,12 @@ func (a *RunCommand) logsOutput() bool {
 	return a.LogOutput && max(len(a.result.Stdout), len(a.result.Stderr)) <= maxLogged
 }
 
-// Printed returns what the engine shows of the step, also after a failure.
-func (a *RunCommand) Printed() string {
-	if !a.LogOutput {
-		return ""
+// Describe returns what the engine shows of the step, also after a failure, and of its undo.
+func (a *RunCommand) Describe() contract.Description {
+	description := contract.Description{Undo: engine.Command{Argv: a.Undo}.Line()}
+	if a.LogOutput {
+		output := strings.TrimSuffix(shown(a.result.Stdout), "\n") + "\n" + shown(a.result.Stderr)
+		description.Printed = strings.TrimLeft(output, "\n")
 	}
-	return strings.TrimLeft(strings.TrimSuffix(shown(a.result.Stdout), "\n")+"\n"+shown(a.result.Stderr), "\n")
+	return description
 }

@@ -100,7 +100,7 @@ var _ engine.Action = (*CheckExpiry)(nil)
 
 // Check implements engine.Action.
 func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	a.host, _ = inrun.Entry(p)
+	a.host, _ = inrun.Of(p).Entry()
 	if a.OnlyOthers {
 		out := a.summarize(kube.Layout{}, nil, time.Time{})
 		out.OnlyOthers = true

@@ -1,6 +1,8 @@
 package certs
 
 import (
+	"context"
+
 	"certbook/actions/internal/model/pki"
 	"certbook/engine"
 	"certbook/schema/advice"
@@ -36,4 +38,14 @@ func (c Controller) addFlags(rep *engine.Report) {
 			}
 		}
 	}
+}
+
+// WithoutRestarts returns [VerifyCerts.Rehearse], or nil if the step cannot fail.
+//
+// Deprecated: the engine no longer calls it.
+func (a *VerifyCerts) WithoutRestarts() func(context.Context, engine.Probe) error {
+	if !a.Describe().VerifiesUse {
+		return nil
+	}
+	return a.Rehearse
 }

@@ -23,7 +23,7 @@ func (a *VerifyCerts) leaveAPIServerToUser(
 		return use.Component == kube.APIServer && (usage == kube.Stale || usage == kube.Refused)
 	}
 	first := slices.IndexFunc(uses, needsRestart)
-	if mustFail := a.Fail && !inrun.IsRepair(p); first < 0 || mustFail {
+	if mustFail := a.Fail && !inrun.Of(p).IsRepair(); first < 0 || mustFail {
 		return uses
 	}
 	losesKeys := startinputs.LosesKeys(ctx, p, layout)

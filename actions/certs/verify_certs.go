@@ -13,13 +13,13 @@ import (
 	"certbook/actions/internal/hostio/connections"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema/display"
 )
 
@@ -90,9 +90,10 @@ after a client certificate was replaced. Later it only reads those that had one.
 }
 
 var (
-	_ engine.Action        = (*VerifyCerts)(nil)
-	_ optional.NoteTaker   = (*VerifyCerts)(nil)
-	_ optional.UseVerifier = (*VerifyCerts)(nil)
+	_ engine.Action                    = (*VerifyCerts)(nil)
+	_ contract.NoteTaker[engine.Host]  = (*VerifyCerts)(nil)
+	_ contract.Describer               = (*VerifyCerts)(nil)
+	_ contract.Rehearser[engine.Probe] = (*VerifyCerts)(nil)
 )
 
 // Check implements engine.Action.

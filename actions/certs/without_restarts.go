@@ -10,19 +10,18 @@ import (
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
-// WithoutRestarts is called by the engine, which refuses a run that could only fail at this step.
-func (a *VerifyCerts) WithoutRestarts() func(context.Context, engine.Probe) error {
-	if !a.Enabled || !a.Fail || !a.Processes {
-		return nil
-	}
-	return a.refuseIfRestartIsRequired
+// Describe tells the engine whether the step fails while a process uses an old certificate.
+func (a *VerifyCerts) Describe() contract.Description {
+	return contract.Description{VerifiesUse: a.Enabled && a.Fail && a.Processes}
 }
 
-func (a *VerifyCerts) refuseIfRestartIsRequired(ctx context.Context, p engine.Probe) error {
+// Rehearse is called by the engine if nothing is restarted. It refuses a run that could only fail at this step.
+func (a *VerifyCerts) Rehearse(ctx context.Context, p engine.Probe) error {
 	if inrun.Text(p, "restart") != "none" {
 		return nil
 	}

@@ -14,13 +14,13 @@ import (
 
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/retention"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -80,10 +80,10 @@ grows while it is copied, such as an audit log, is not in the backup.`,
 }
 
 var (
-	_ engine.Restorer    = (*BackupDir)(nil)
-	_ engine.Reverter    = (*BackupDir)(nil)
-	_ engine.Validator   = (*BackupDir)(nil)
-	_ optional.Rehearser = (*BackupDir)(nil)
+	_ engine.Restorer                  = (*BackupDir)(nil)
+	_ engine.Reverter                  = (*BackupDir)(nil)
+	_ engine.Validator                 = (*BackupDir)(nil)
+	_ contract.Rehearser[engine.Probe] = (*BackupDir)(nil)
 )
 
 // Validate implements engine.Validator.
@@ -148,7 +148,7 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	warnings = append(warnings, a.warnings...)
 
 	// Only a step that is applied has the later commands watched. So it is applied again after its rollback.
-	a.isReused = exists[1] && slices.Contains(inrun.Resumed(p).RolledBack, a.workspace.Step)
+	a.isReused = exists[1] && slices.Contains(inrun.Of(p).Resumed().RolledBack, a.workspace.Step)
 	if !exists[1] || a.isReused && !a.made {
 		return engine.Result{Outputs: out, Warnings: warnings, Changes: []engine.Change{{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
 			Why: display.Message("so that a rollback can restore it"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}}}, nil

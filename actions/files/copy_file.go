@@ -18,7 +18,6 @@ import (
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -27,6 +26,7 @@ import (
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/engine/host"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -56,7 +56,7 @@ type CopyFile struct {
 	cas       []*x509.Certificate       // of the cluster
 	context   string                    // of the administrator in src, if it is not the current one
 	fetches   *sync.Map                 // All steps of a run share it; see checkOtherHosts.
-	pruned    []string                  // see Pruned
+	pruned    []string                  // see Describe
 	workspace engine.Workspace
 
 	hasDirectory bool // The last Check has found that dest must be written, and that its directory exists.
@@ -107,14 +107,12 @@ kubeconfig, is reported, also by a plan.`,
 }
 
 var (
-	_ engine.Restarter        = (*CopyFile)(nil)
-	_ engine.Restorer         = (*CopyFile)(nil)
-	_ engine.Reverter         = (*CopyFile)(nil)
-	_ engine.Validator        = (*CopyFile)(nil)
-	_ optional.EarlyRefuser   = (*CopyFile)(nil)
-	_ optional.OptionalWriter = (*CopyFile)(nil)
-	_ optional.Pruner         = (*CopyFile)(nil)
-	_ optional.Rehearser      = (*CopyFile)(nil)
+	_ engine.Restarter                 = (*CopyFile)(nil)
+	_ engine.Restorer                  = (*CopyFile)(nil)
+	_ engine.Reverter                  = (*CopyFile)(nil)
+	_ engine.Validator                 = (*CopyFile)(nil)
+	_ contract.Describer               = (*CopyFile)(nil)
+	_ contract.Rehearser[engine.Probe] = (*CopyFile)(nil)
 )
 
 // Validate implements engine.Validator.
@@ -158,6 +156,11 @@ func (a *CopyFile) MayRestart() []string {
 		}
 	}
 	return nil
+}
+
+// Describe is called by the engine. A plan checks a copy between two machines even if its condition is not known yet.
+func (a *CopyFile) Describe() contract.Description {
+	return contract.Description{Pruned: a.pruned, IsOptional: a.Optional, IsCheckedEarly: a.From != a.To}
 }
 
 // Check implements engine.Action.

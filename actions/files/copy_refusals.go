@@ -41,15 +41,6 @@ func needsSecret(src string) error {
 	return display.Errorf("%s contains a private key, a token or a password; to copy it to another machine, set secret: true, and keep a copy on the controller below certbook-exchange/", src)
 }
 
-// Refusal lets a plan check a copy between two machines, although its condition is not known yet.
-func (a *CopyFile) Refusal(ctx context.Context, p engine.Probe) error {
-	if a.From == a.To {
-		return nil
-	}
-	_, err := a.Check(ctx, p)
-	return err
-}
-
 // refuseSource marks an error about the source for a plan, unless it is marked already.
 func (a *CopyFile) refuseSource(err error) error {
 	var marked interface{ DependsOn() []string }
@@ -122,6 +113,3 @@ func (a *CopyFile) Rehearse(ctx context.Context, p engine.Probe) error {
 	}
 	return err
 }
-
-// IsOptional tells a plan whether the step succeeds even if a copy fails.
-func (a *CopyFile) IsOptional() bool { return a.Optional }

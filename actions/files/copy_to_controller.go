@@ -50,9 +50,6 @@ func (a *CopyFile) checkPull(ctx context.Context, p engine.Probe, src source) (r
 	return res, err
 }
 
-// Pruned tells the engine which old versions of a fetched file the step removes.
-func (a *CopyFile) Pruned() []string { return a.pruned }
-
 func (a *CopyFile) notePruned(copies []record.OldCopy) {
 	a.pruned = nil
 	for _, old := range copies {
@@ -62,9 +59,9 @@ func (a *CopyFile) notePruned(copies []record.OldCopy) {
 
 // oldCopies returns the old versions of dest that are removed when it is written.
 func (a *CopyFile) oldCopies(p engine.Probe) []record.OldCopy {
-	limits, err := retention.LimitsOf(func(name string) any { return inrun.Variable(p, name) })
-	isResumed := inrun.Resumed(p).Operation != "" // Its rollback needs the copies of the earlier attempts.
-	if err != nil || isResumed {                  // The engine warns of wrong limits.
+	limits, err := retention.LimitsOf(func(name string) any { return inrun.Of(p).Variable(name) })
+	isResumed := inrun.Of(p).Resumed().Operation != "" // Its rollback needs the copies of the earlier attempts.
+	if err != nil || isResumed {                       // The engine warns of wrong limits.
 		return nil
 	}
 	origin := record.OriginOf(a.workspace, p)
@@ -106,17 +103,13 @@ type fetch struct {
 // checkOtherHosts finds out whether another host copies other content to the same file. Hosts that take turns may
 // each use the file before the next one comes, so that is only a warning.
 func (a *CopyFile) checkOtherHosts(p engine.Probe, src source) (warnings []string, err error) {
-	run, isInRun := p.(interface {
-		Outlook() ([]engine.Action, []string)
-	})
-	if !isInRun || a.fetches == nil {
+	own := fetch{Origin: record.OriginOf(a.workspace, p), hash: src.hash, started: inrun.Of(p).StartedHosts()}
+	if isInRun := own.started != nil; !isInRun || a.fetches == nil {
 		return nil, nil
 	}
-	own := fetch{Origin: record.OriginOf(a.workspace, p), hash: src.hash}
 	if src.file.Pending {
 		own.hash = ""
 	}
-	_, own.started = run.Outlook()
 	stored, _ := a.fetches.LoadOrStore(controller.Abs(a.Dest), own)
 	first := stored.(fetch)
 	knowsBoth := first.hash != "" && own.hash != ""

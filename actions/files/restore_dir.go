@@ -7,10 +7,10 @@ import (
 	"path"
 
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema/display"
 )
 
@@ -50,10 +50,10 @@ func RestoreDirSpec() engine.Spec {
 }
 
 var (
-	_ engine.Restorer    = (*RestoreDir)(nil)
-	_ engine.Reverter    = (*RestoreDir)(nil)
-	_ engine.Validator   = (*RestoreDir)(nil)
-	_ optional.Rehearser = (*RestoreDir)(nil)
+	_ engine.Restorer                  = (*RestoreDir)(nil)
+	_ engine.Reverter                  = (*RestoreDir)(nil)
+	_ engine.Validator                 = (*RestoreDir)(nil)
+	_ contract.Rehearser[engine.Probe] = (*RestoreDir)(nil)
 )
 
 // Validate implements engine.Validator.

@@ -3,8 +3,8 @@ package files
 import (
 	"context"
 
-	"certbook/actions/internal/hostio/optional"
 	"certbook/engine"
+	"certbook/internal/contract"
 )
 
 // WriteFile writes a text to a file.
@@ -45,11 +45,11 @@ users out.`,
 }
 
 var (
-	_ engine.Restarter   = (*WriteFile)(nil)
-	_ engine.Restorer    = (*WriteFile)(nil)
-	_ engine.Reverter    = (*WriteFile)(nil)
-	_ engine.Validator   = (*WriteFile)(nil)
-	_ optional.Rehearser = (*WriteFile)(nil)
+	_ engine.Restarter                 = (*WriteFile)(nil)
+	_ engine.Restorer                  = (*WriteFile)(nil)
+	_ engine.Reverter                  = (*WriteFile)(nil)
+	_ engine.Validator                 = (*WriteFile)(nil)
+	_ contract.Rehearser[engine.Probe] = (*WriteFile)(nil)
 )
 
 // Validate implements engine.Validator.

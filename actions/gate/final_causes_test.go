@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
@@ -41,8 +42,11 @@ func TestAlarmEndsTheWait(t *testing.T) {
 // withOthers is a master in a run that has further ones.
 type withOthers struct {
 	*nodetest.FakeNode
+	inrun.Outside
 	others map[string]engine.Probe
 }
+
+func (w withOthers) RunView() inrun.View { return w }
 
 func (w withOthers) OtherHosts(context.Context, func([]string, bool) bool) map[string]engine.Probe {
 	return w.others
@@ -52,7 +56,7 @@ func TestMasterWithoutManifestsEndsTheWait(t *testing.T) {
 	own := nodetest.Cluster(t, "crictl")
 	other, _ := nodetest.Serving(t)
 	own.Etcdctl["health --cluster"] = strings.Replace(nodetest.MemberHealth, `.13:2379","health":true`, `.13:2379","health":false`, 1)
-	master := withOthers{own, map[string]engine.Probe{"m3": other}}
+	master := withOthers{FakeNode: own, others: map[string]engine.Probe{"m3": other}}
 	_, err := newGate().Check(t.Context(), master)
 	require.Error(t, err)
 	require.False(t, refusal.IsFinal(err), "it may be starting: %v", err)

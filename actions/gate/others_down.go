@@ -24,7 +24,7 @@ import (
 // that do not come back by themselves.
 func (a *HealthGate) othersDown(ctx context.Context, p engine.Probe, members, servers gate, problems string) error {
 	var damaged, stopped []string
-	masters := inrun.OtherHosts(ctx, p, func(groups []string, _ bool) bool { return slices.Contains(groups, "masters") })
+	masters := inrun.Of(p).OtherHosts(ctx, func(groups []string, _ bool) bool { return slices.Contains(groups, "masters") })
 	for _, name := range slices.Sorted(maps.Keys(masters)) {
 		layout, now, err := node.SurveyNow(ctx, masters[name])
 		if err != nil {

@@ -154,7 +154,7 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	hasOnlyEtcdUnit := isEtcdUnitHost(layout)
 	for _, f := range a.obstacles(layout, s.facts) {
 		// Swap only matters if the run restarts the kubelet, and the step that does so refuses it then.
-		if isSwap(f) && (inrun.ChecksStartOf(p, "kubelet") || startup.KubeletIsDown(ctx, p, layout)) {
+		if isSwap(f) && (inrun.Of(p).ChecksStartOf("kubelet") || startup.KubeletIsDown(ctx, p, layout)) {
 			res.Warnings = append(res.Warnings, f.What+"; "+f.Cure)
 			continue
 		}

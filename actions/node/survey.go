@@ -23,7 +23,7 @@ const maxReads = 5
 // second one if flags refer to certificates elsewhere, and another one for each configuration
 // that refers to more files. In a run, the layout also has the settings that the site has made for the host.
 func Survey(ctx context.Context, p engine.Probe) (kube.Layout, error) {
-	name, groups := inrun.Entry(p) // A step may also survey other hosts than its own.
+	name, groups := inrun.Of(p).Entry() // A step may also survey other hosts than its own.
 	layout, err := engine.Recall(ctx, "survey of "+name, func() (kube.Layout, error) { return survey(ctx, p) })
 	// The inventory says what a host is. Whatever its files claim, they do not give a worker the rights of a master.
 	if slices.Contains(groups, "workers") && !slices.Contains(groups, "masters") && !slices.Contains(groups, "etcd") {

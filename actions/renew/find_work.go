@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/othercerts"
@@ -14,6 +14,7 @@ import (
 	"certbook/actions/node"
 	"certbook/actions/restart"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -35,9 +36,8 @@ type findWork struct {
 
 	Others othercerts.Others `yaml:"others" doc:"as for check-expiry"`
 
-	workspace  engine.Workspace
-	operator   Operator
-	laterSteps func(ctx context.Context, like engine.Action, outputs any) (actions []engine.Action, complete bool)
+	workspace engine.Workspace
+	operator  Operator
 
 	// Check leaves these for TakeNotes.
 	layout kube.Layout
@@ -78,24 +78,13 @@ playbooks this is the this_master step.`,
 	}
 }
 
-var (
-	_ optional.NoteTaker = (*findWork)(nil)
-	_ optional.Predictor = (*findWork)(nil)
-)
-
-// SeeLaterSteps is called by the engine before Check.
-func (a *findWork) SeeLaterSteps(find func(context.Context, engine.Action, any) ([]engine.Action, bool)) {
-	a.laterSteps = find
-}
+var _ contract.NoteTaker[engine.Host] = (*findWork)(nil)
 
 // later returns the actions of type T that later steps may run on the host, if this step has the given outputs.
 // complete is false if there are more, whose arguments are not known yet.
-func later[T engine.Action](ctx context.Context, a *findWork, outputs work) (actions []T, complete bool) {
-	if a.laterSteps == nil {
-		return nil, true
-	}
+func later[T engine.Action](ctx context.Context, p engine.Probe, outputs work) (actions []T, complete bool) {
 	var like T
-	found, complete := a.laterSteps(ctx, like, outputs)
+	found, complete := inrun.Of(p).MayFollow(ctx, like, outputs)
 	for _, action := range found {
 		actions = append(actions, action.(T))
 	}
@@ -149,7 +138,7 @@ func wouldChange[T engine.Action](ctx context.Context, p engine.Probe, actions [
 
 // wouldGenerate reports whether gen-kubeconfig would replace a file.
 func (a *findWork) wouldGenerate(ctx context.Context, p engine.Probe, soFar work, renewsAll bool) bool {
-	steps, complete := later[*GenKubeconfig](ctx, a, soFar)
+	steps, complete := later[*GenKubeconfig](ctx, p, soFar)
 	if len(steps) == 0 && renewsAll {
 		steps = append(steps, &GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true, Signer: a.Signer, operator: a.operator})
 	}
@@ -160,18 +149,18 @@ func (a *findWork) mayRestart() bool { return a.Restart != "none" }
 
 // wouldRestart reports whether a renewal would restart a component or the kubelet, even if it replaced no file before.
 func (a *findWork) wouldRestart(ctx context.Context, p engine.Probe, layout kube.Layout, soFar work, renewsAll bool) bool {
-	containers, complete := later[*restart.RestartContainer](ctx, a, soFar)
+	containers, complete := later[*restart.RestartContainer](ctx, p, soFar)
 	if len(containers) == 0 && a.mayRestart() {
 		containers = append(containers, a.ownRestart(layout))
 	}
 	containers = slices.DeleteFunc(containers, func(step *restart.RestartContainer) bool { return step.Method == "none" })
 	// The restart of another service says nothing about this master's certificates.
-	kubelets, _ := later[*restart.RestartService](ctx, a, soFar)
+	kubelets, _ := later[*restart.RestartService](ctx, p, soFar)
 	kubelets = slices.DeleteFunc(kubelets, func(step *restart.RestartService) bool { return step.Name != kubelet })
 	if len(kubelets) == 0 && a.mayRestart() {
 		kubelets = append(kubelets, &restart.RestartService{Name: kubelet, Reads: []string{kube.ConfigDir + "/kubelet.conf"}})
 	}
-	servers, _ := later[*RenewKubeletServer](ctx, a, soFar)
+	servers, _ := later[*RenewKubeletServer](ctx, p, soFar)
 	if len(servers) == 0 && a.mayRestart() && renewsAll && a.KubeletServer {
 		servers = append(servers, &RenewKubeletServer{Before: a.Before})
 	}
@@ -192,7 +181,7 @@ func (a *findWork) ownRestart(layout kube.Layout) *restart.RestartContainer {
 // findCertificates finds the work of renew-certs and install-certs.
 func (a *findWork) findCertificates(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (out work, warnings []string, err error) {
 	// The condition of a renewal reads the output that is yet to be found, so this asks as if there were work.
-	renewals, complete := later[*RenewCerts](ctx, a, work{WillChange: true, NeedsBackup: true, NeedsRenewal: true})
+	renewals, complete := later[*RenewCerts](ctx, p, work{WillChange: true, NeedsBackup: true, NeedsRenewal: true})
 	if len(renewals) == 0 {
 		renewals = append(renewals, &RenewCerts{
 			Before: a.Before, Force: a.Force, Names: a.Names, Missing: a.Missing, External: "skip",

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
@@ -131,16 +132,28 @@ func TestLaterStepsDecide(t *testing.T) {
 		"a kubeconfig is forced":    {step: &GenKubeconfig{Name: "admin", Force: true}, want: work{WillChange: true, NeedsBackup: true}},
 	} {
 		c.own.Restart = "none"
-		c.own.SeeLaterSteps(func(_ context.Context, like engine.Action, _ any) ([]engine.Action, bool) {
-			if reflect.TypeOf(like) != reflect.TypeOf(c.step) {
-				return nil, true
-			}
-			return []engine.Action{c.step}, !c.unknown
-		})
-		got := newFakeMaster(t).check(&c.own).Outputs.(work)
+		res, err := c.own.Check(t.Context(), beforeStep{newFakeMaster(t), c.step, !c.unknown})
+		require.NoError(t, err, name)
+		got := res.Outputs.(work)
 		got.External, got.Summary = nil, c.want.Summary
 		require.Equal(t, c.want, got, name)
 	}
+}
+
+// beforeStep is a master on which one step follows.
+type beforeStep struct {
+	*fakeMaster
+	step     engine.Action
+	complete bool
+}
+
+func (m beforeStep) RunView() inrun.View { return m }
+
+func (m beforeStep) MayFollow(_ context.Context, like engine.Action, _ any) ([]engine.Action, bool) {
+	if reflect.TypeOf(like) != reflect.TypeOf(m.step) {
+		return nil, true
+	}
+	return []engine.Action{m.step}, m.complete
 }
 
 // keyCounter counts the requests for public keys, of which each examination makes one.

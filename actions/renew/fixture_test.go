@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
@@ -67,6 +68,7 @@ func days(n int) schema.Duration { return schema.Duration(time.Duration(n) * day
 // fakeMaster is a master in memory, with kubeadm and without openssl. Its certificates have a year left.
 type fakeMaster struct {
 	*nodetest.FakeNode
+	inrun.Outside
 	t     *testing.T
 	ca    nodetest.Pair
 	now   time.Time
@@ -81,6 +83,8 @@ func newFakeMaster(t *testing.T) *fakeMaster {
 	require.NoError(t, err)
 	return &fakeMaster{FakeNode: n, t: t, ca: ca, now: now}
 }
+
+func (m *fakeMaster) RunView() inrun.View { return m }
 
 // OtherHosts returns the other masters, as the engine does.
 func (m *fakeMaster) OtherHosts(context.Context, func([]string, bool) bool) map[string]engine.Probe {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/systemd"
@@ -68,10 +68,10 @@ that someone has replaced), nothing is changed.`,
 }
 
 var (
-	_ engine.Restarter      = (*RenewKubeletServer)(nil)
-	_ engine.Restorer       = (*RenewKubeletServer)(nil)
-	_ engine.Reverter       = (*RenewKubeletServer)(nil)
-	_ optional.StartChecker = (*RenewKubeletServer)(nil)
+	_ engine.Restarter    = (*RenewKubeletServer)(nil)
+	_ engine.Restorer     = (*RenewKubeletServer)(nil)
+	_ engine.Reverter     = (*RenewKubeletServer)(nil)
+	_ startinputs.Checker = (*RenewKubeletServer)(nil)
 )
 
 // ownPair is the certificate and key that a kubelet has generated itself, and the certificate that it serves.
@@ -212,14 +212,7 @@ func (a *RenewKubeletServer) checkRemoval(p engine.Probe, pair *ownPair, change 
 
 // isRegeneratedLater reports whether a later step of the play is sure to have the kubelet regenerate its pair.
 func isRegeneratedLater(p engine.Probe) bool {
-	run, isInRun := p.(interface {
-		Outlook() (later []engine.Action, hosts []string)
-	})
-	if !isInRun {
-		return false
-	}
-	later, _ := run.Outlook()
-	return slices.ContainsFunc(later, func(action engine.Action) bool {
+	return slices.ContainsFunc(inrun.Of(p).SureToFollow(), func(action engine.Action) bool {
 		step, ok := action.(*RenewKubeletServer)
 		return ok && !step.OnlyRemove
 	})

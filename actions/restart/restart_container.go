@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
@@ -131,12 +130,12 @@ Give the play serial: 1. The plan warns if etcd could lose its quorum without th
 }
 
 var (
-	_ engine.Follower       = (*RestartContainer)(nil)
-	_ engine.Restarter      = (*RestartContainer)(nil)
-	_ engine.Restorer       = (*RestartContainer)(nil)
-	_ engine.Validator      = (*RestartContainer)(nil)
-	_ optional.StartChecker = (*RestartContainer)(nil)
-	_ quorum.Waiter         = (*RestartContainer)(nil)
+	_ engine.Follower     = (*RestartContainer)(nil)
+	_ engine.Restarter    = (*RestartContainer)(nil)
+	_ engine.Restorer     = (*RestartContainer)(nil)
+	_ engine.Validator    = (*RestartContainer)(nil)
+	_ startinputs.Checker = (*RestartContainer)(nil)
+	_ quorum.Waiter       = (*RestartContainer)(nil)
 )
 
 // Follow implements engine.Follower.

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/optional"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -78,11 +79,11 @@ kubelet keeps exiting, the step fails within 30 seconds and quotes its log.`,
 }
 
 var (
-	_ engine.Follower       = (*RestartService)(nil)
-	_ engine.Restarter      = (*RestartService)(nil)
-	_ engine.Validator      = (*RestartService)(nil)
-	_ optional.StartChecker = (*RestartService)(nil)
-	_ optional.StateKeeper  = (*RestartService)(nil)
+	_ engine.Follower                    = (*RestartService)(nil)
+	_ engine.Restarter                   = (*RestartService)(nil)
+	_ engine.Validator                   = (*RestartService)(nil)
+	_ startinputs.Checker                = (*RestartService)(nil)
+	_ contract.StateKeeper[engine.Probe] = (*RestartService)(nil)
 )
 
 // Follow implements engine.Follower.

@@ -41,7 +41,7 @@ func (a *RestartContainer) CheckStart(
 func (a *RestartContainer) reloadsInTime(ctx context.Context, p engine.Probe, component string) bool {
 	n := a.node
 	m, exists := n.Layout.Pods.Component(component)
-	if !exists || inrun.IsPlan(p) || !a.awaitReload(ctx, p, n.Layout, m, n.Running) {
+	if !exists || inrun.Of(p).IsPlan() || !a.awaitReload(ctx, p, n.Layout, m, n.Running) {
 		return false
 	}
 	change, _, err := a.judge(ctx, p, n.Runtime, n.Layout, m, n.Running)
@@ -52,7 +52,7 @@ func (a *RestartContainer) reloadsInTime(ctx context.Context, p engine.Probe, co
 // encryption key. Any other run is refused for that.
 func (a *RestartContainer) leaveAPIServerToUser(ctx context.Context, p engine.Probe, res *engine.Result) {
 	isAPIServer := func(change engine.Change) bool { return change.Subject == kube.APIServer }
-	if inrun.IsRepair(p) && !a.Force && slices.ContainsFunc(res.Changes, isAPIServer) {
+	if inrun.Of(p).IsRepair() && !a.Force && slices.ContainsFunc(res.Changes, isAPIServer) {
 		a.losesKeys = startinputs.LosesKeys(ctx, p, a.node.Layout)
 	}
 	if a.losesKeys == nil {
@@ -90,7 +90,7 @@ func (a *RestartService) CheckStart(
 // isSparedByRepair reports whether a repair leaves out the restart of a kubelet that would not start again. A kubelet
 // with a new kubeconfig is not spared, because it would go on with its old certificate, and nothing would show that.
 func (a *RestartService) isSparedByRepair(ctx context.Context, p engine.Probe, u systemd.Unit) bool {
-	if !inrun.IsRepair(p) {
+	if !inrun.Of(p).IsRepair() {
 		return false
 	}
 	credentials := []string{kube.ConfigDir + "/kubelet.conf", kube.DefaultCertificatesDir + "/ca.crt"}

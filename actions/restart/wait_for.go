@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 )
 
@@ -46,9 +46,9 @@ covers the control plane. A plan does not run the program.`,
 }
 
 var (
-	_ engine.Applier     = (*WaitFor)(nil)
-	_ engine.Validator   = (*WaitFor)(nil)
-	_ optional.Rehearser = (*WaitFor)(nil)
+	_ engine.Applier                   = (*WaitFor)(nil)
+	_ engine.Validator                 = (*WaitFor)(nil)
+	_ contract.Rehearser[engine.Probe] = (*WaitFor)(nil)
 )
 
 // Validate implements engine.Validator.

@@ -69,7 +69,7 @@ func readLastSteps(ctx context.Context, p engine.Probe, run string) ([]record.Hi
 			lastDir[c.Name] = c.Dir
 		}
 	}
-	done := inrun.Resumed(p).Done
+	done := inrun.Of(p).Resumed().Done
 	return record.Histories(ctx, p, slices.DeleteFunc(changes, func(c record.Change) bool {
 		return c.Dir != lastDir[c.Name] || slices.Contains(done, path.Base(c.Dir))
 	}))

@@ -78,6 +78,10 @@ func (s source) nameOf(e ast.Expr) string {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.StarExpr:
 		return s.nameOf(e.X)
+	case *ast.IndexExpr:
+		return s.nameOf(e.X)
+	case *ast.IndexListExpr:
+		return s.nameOf(e.X)
 	case *ast.Ident:
 		return s.dir() + "." + e.Name
 	case *ast.SelectorExpr:

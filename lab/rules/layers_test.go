@@ -10,7 +10,7 @@ import (
 )
 
 // layers are the directories of the product, from the bottom.
-var layers = []string{"schema", "engine", "actions", "playbooks", "cmd"}
+var layers = []string{"internal", "schema", "engine", "actions", "playbooks", "cmd"}
 
 // within reports whether a package is one of some directories, or below one.
 func within(pkg string, dirs ...string) bool {
@@ -74,7 +74,7 @@ func forbidden(from, to string) string {
 		return "the judge of the search shares no code with Certbook"
 	case isForTests(to) && !isForTests(from) && layer(from) < layer("cmd"):
 		return "only tests use what is made for tests"
-	case from == "engine" && to != "schema" && !within(to, "schema/advice", "schema/display", "schema/lazy", "engine/language", "engine/script", "engine/internal"):
+	case from == "engine" && to != "schema" && !within(to, "schema/advice", "schema/display", "schema/lazy", "engine/language", "engine/script", "engine/internal", "internal"):
 		return "the engine gets files, hosts and the network from its Runner"
 	case within(from, "actions/kube") && !within(to, "actions/kube", "actions/internal/model", "schema", "engine/script"):
 		return "actions/kube parses data, and knows no host"

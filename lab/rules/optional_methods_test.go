@@ -13,7 +13,7 @@ import (
 
 const (
 	contractFile = "engine/action.go"
-	copiesDir    = "actions/internal/hostio/optional"
+	privateFile  = "internal/contract/optional.go"
 )
 
 // typeIndex has what the source says about each type, by the name that source.nameOf returns.
@@ -59,6 +59,9 @@ func (x *typeIndex) addMethod(s source, f *ast.FuncDecl) {
 
 func (x *typeIndex) addType(s source, spec *ast.TypeSpec) {
 	name := s.nameOf(spec.Name)
+	if _, isInstance := spec.Type.(*ast.IndexListExpr); isInstance { // It is an alias of a generic interface.
+		x.embedded[name] = []string{s.nameOf(spec.Type)}
+	}
 	var members []*ast.Field
 	switch body := spec.Type.(type) {
 	case *ast.StructType:
@@ -94,28 +97,27 @@ func (x *typeIndex) actions() []string {
 	return all
 }
 
-// interfacesIn returns the interfaces of a file or directory by their names, as package engine would write them.
-func interfacesIn(t *testing.T, place string) map[string]string {
-	found := map[string]string{}
+// interfacesIn returns the names of the interfaces that a file declares, also as aliases.
+func interfacesIn(t *testing.T, file string) (names []string) {
 	for _, s := range sources(t) {
-		if s.path != place && s.dir() != place {
+		if s.path != file {
 			continue
 		}
 		for spec := range nodesOf[*ast.TypeSpec](s.file) {
-			if _, ok := spec.Type.(*ast.InterfaceType); ok {
-				found[spec.Name.Name] = strings.ReplaceAll(types.ExprString(spec.Type), "engine.", "")
+			if _, ok := spec.Type.(*ast.InterfaceType); ok || spec.Assign.IsValid() {
+				names = append(names, spec.Name.Name)
 			}
 		}
 	}
-	return found
+	return names
 }
 
 func TestActionsAssertTheirOptionalMethods(t *testing.T) {
 	optional := []string{"actions/internal/hostio/quorum.Waiter"} // Other actions ask for this one, not the engine.
-	for name := range interfacesIn(t, copiesDir) {
-		optional = append(optional, copiesDir+"."+name)
+	for _, name := range interfacesIn(t, privateFile) {
+		optional = append(optional, "internal/contract."+name)
 	}
-	for name := range interfacesIn(t, contractFile) {
+	for _, name := range interfacesIn(t, contractFile) {
 		if ast.IsExported(name) && name != "Action" {
 			optional = append(optional, "engine."+name)
 		}
@@ -137,14 +139,23 @@ func TestActionsAssertTheirOptionalMethods(t *testing.T) {
 	}
 }
 
-func TestUnexportedInterfacesOfActionsHaveCopies(t *testing.T) {
-	want := map[string]string{}
-	for name, text := range interfacesIn(t, contractFile) {
-		if !ast.IsExported(name) {
-			want[strings.ToUpper(name[:1])+name[1:]] = text
+// TestActionsAskTheRunThroughItsView keeps an action from guessing at the methods of its probe. A misspelled name
+// would compile, and get no answer.
+func TestActionsAskTheRunThroughItsView(t *testing.T) {
+	view := indexTypes(t).methods["internal/contract.View"]
+	require.Contains(t, view, "IsPlan")
+	for _, s := range sources(t) {
+		if !within(s.dir(), "actions", "engine") {
+			continue
+		}
+		for declared := range nodesOf[*ast.InterfaceType](s.file) {
+			for _, method := range declared.Methods.List {
+				for _, name := range method.Names {
+					assert.NotContains(t, view, name.Name, "%s: use inrun.Of", s.path)
+				}
+			}
 		}
 	}
-	require.Equal(t, want, interfacesIn(t, copiesDir))
 }
 
 func TestOneFileHasAllOptionalMethods(t *testing.T) {
@@ -160,7 +171,7 @@ func TestOneFileHasAllOptionalMethods(t *testing.T) {
 				continue
 			}
 			name := types.ExprString(assertion.Type)
-			assert.NotEmpty(t, listed[name], "%s: declare %s in %s", s.path, name, contractFile)
+			assert.Contains(t, listed, name, "%s: declare %s in %s", s.path, name, contractFile)
 		}
 	}
 }

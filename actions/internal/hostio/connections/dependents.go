@@ -60,7 +60,7 @@ func (t *Trials) TryDependents(ctx context.Context, p engine.Probe, l kube.Layou
 	shared := t.dependentsOf(h, view)
 	replaced, last := record.ReadReplaced(ctx, p, h.found, now)
 	master := secrets.Master{Client: client, Found: h.found, Replaced: replaced, Last: last, Now: now}
-	maySearch := !isCheck && !inrun.IsPlan(p) // A plan cannot record what it finds.
+	maySearch := !isCheck && !inrun.Of(p).IsPlan() // A plan cannot record what it finds.
 
 	var webhooks Dependents
 	var copies secrets.Report

@@ -20,13 +20,13 @@ import (
 //
 // Outside a run there are no peers.
 func Peers(ctx context.Context, p engine.Probe, withWorkers bool) ([]pki.Credentials, error) {
-	peers, err := readAll(ctx, inrun.OtherHosts(ctx, p, mayBeMaster))
+	peers, err := readAll(ctx, inrun.Of(p).OtherHosts(ctx, mayBeMaster))
 	if err != nil {
 		return nil, err
 	}
 	if withWorkers {
 		// A worker that fails now is left to its own steps.
-		workers, _ := readAll(ctx, inrun.OtherHosts(ctx, p, func(groups []string, active bool) bool {
+		workers, _ := readAll(ctx, inrun.Of(p).OtherHosts(ctx, func(groups []string, active bool) bool {
 			return active && isWorker(groups)
 		}))
 		for _, worker := range workers {
@@ -47,7 +47,7 @@ func OtherMasters(ctx context.Context, p engine.Probe) []engine.Probe {
 // they cannot be reached or --limit excludes them by name.
 func OtherMastersAndUnread(ctx context.Context, p engine.Probe) (masters []engine.Probe, unread int) {
 	wanted := 0
-	byName := inrun.OtherHosts(ctx, p, func(groups []string, active bool) bool {
+	byName := inrun.Of(p).OtherHosts(ctx, func(groups []string, active bool) bool {
 		if !mayBeMaster(groups, active) {
 			return false
 		}

@@ -30,7 +30,7 @@ type Examination struct {
 // has changed gets a new one. It is also dropped when a step changes any host. [kube.Layout.Verdict] judges its
 // certificates with the settings of the site.
 func Host(ctx context.Context, p engine.Probe, layout kube.Layout) (Examination, error) {
-	name, _ := inrun.Entry(p)
+	name, _ := inrun.Of(p).Entry()
 	e, err := engine.Remember(ctx, "examination of "+name+" "+layout.Digest(), func() (Examination, error) {
 		found := kube.Inventory(layout, nil)
 		public, err := publicKeys(ctx, p, layout, found)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
@@ -65,14 +66,12 @@ func AwaitAlone(ctx context.Context, h engine.Host, layout kube.Layout, limit ti
 // IsOnlyMaster reports whether the inventory has no master but this host, beside those that --limit excludes by name.
 func IsOnlyMaster(ctx context.Context, p engine.Probe) bool {
 	others := 0
-	if r, ok := p.(run); ok {
-		r.OtherHosts(ctx, func(groups []string, active bool) bool {
-			if mayBeMaster(groups, active) {
-				others++
-			}
-			return false // No connection is needed to count them.
-		})
-	}
+	inrun.Of(p).OtherHosts(ctx, func(groups []string, active bool) bool {
+		if mayBeMaster(groups, active) {
+			others++
+		}
+		return false // No connection is needed to count them.
+	})
 	return others == 0
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
@@ -17,12 +18,6 @@ import (
 	"certbook/engine"
 	"certbook/schema/display"
 )
-
-// run is implemented by the Probe and the Host that the engine gives to an action.
-type run interface {
-	OtherHosts(ctx context.Context, wanted func(groups []string, active bool) bool) map[string]engine.Probe
-	Outlook() (later []engine.Action, hosts []string)
-}
 
 // Waiter is an action that may wait for a healthy control plane.
 type Waiter interface {
@@ -49,15 +44,14 @@ func IsLost(err error) bool {
 // before it has renewed enough others. A rollback restores no expired certificate, so this is the last moment at
 // which the run can end without a change.
 func BeforeRenewal(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) error {
-	r, ok := p.(run)
-	if !ok || memberIn(layout, now) != expired {
+	if memberIn(layout, now) != expired {
 		return nil
 	}
-	later, renewed := r.Outlook()
-	if !slices.ContainsFunc(later, Needed) || isHealthy(ctx, p, layout) {
+	run := inrun.Of(p)
+	if !slices.ContainsFunc(run.SureToFollow(), Needed) || isHealthy(ctx, p, layout) {
 		return nil
 	}
-	return judge(ctx, r, valid, renewed)
+	return judge(ctx, run, valid, run.StartedHosts())
 }
 
 // BeforeWaiting returns an error if this host's member of etcd is unhealthy, and no waiting can mend that.
@@ -71,11 +65,7 @@ func BeforeWaiting(ctx context.Context, p engine.Probe, layout kube.Layout) erro
 // BeforeRestart returns an error if this host's member of etcd would find no quorum after a restart. It may have one
 // now, because members keep their connections when their certificates expire.
 func BeforeRestart(ctx context.Context, p engine.Probe) error {
-	r, ok := p.(run)
-	if !ok {
-		return nil
-	}
-	return judge(ctx, r, readMember(ctx, p), nil)
+	return judge(ctx, inrun.Of(p), readMember(ctx, p), nil)
 }
 
 // isHealthy reports whether the host's member of etcd is healthy, or the host has none.
@@ -85,9 +75,9 @@ func isHealthy(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
 }
 
 // judge reads the other masters of the inventory. Those in renewed count as valid, whatever their files say.
-func judge(ctx context.Context, r run, own member, renewed []string) error {
+func judge(ctx context.Context, run inrun.View, own member, renewed []string) error {
 	masters := 0
-	others := r.OtherHosts(ctx, func(groups []string, active bool) bool {
+	others := run.OtherHosts(ctx, func(groups []string, active bool) bool {
 		isMaster := mayBeMaster(groups, active)
 		if isMaster {
 			masters++

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -20,10 +21,6 @@ import (
 // if enough other members run, and it refuses them only because it has not loaded their CA yet.
 // q is what the member says of its connections. The answer is false if that cannot be found out.
 func RestartAdmitsEnough(ctx context.Context, h engine.Host, layout kube.Layout, q kube.Quorum) bool {
-	r, ok := h.(run)
-	if !ok {
-		return false
-	}
 	etcd, _ := layout.Pods.Component(kube.Etcd)
 	inFile, _ := layout.Chain(fileOfFlag(etcd, "peer-trusted-ca-file")) // A file that cannot be read admits nobody.
 	loaded := loadedCAs(ctx, h, peerAddress(etcd))
@@ -33,7 +30,7 @@ func RestartAdmitsEnough(ctx context.Context, h engine.Host, layout kube.Layout,
 		return false
 	}
 	running, shutOut := 0, 0
-	for _, other := range r.OtherHosts(ctx, mayBeMaster) {
+	for _, other := range inrun.Of(h).OtherHosts(ctx, mayBeMaster) {
 		chain := peerChain(ctx, other)
 		if kube.Leads(chain, inFile) {
 			running++

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"certbook/actions/internal/hostio/credentials/clustertest"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
@@ -21,6 +22,7 @@ import (
 // runningMember is a master whose etcd shows a certificate, or does not run if that is nil.
 type runningMember struct {
 	engine.Host
+	inrun.Outside
 	shows  *x509.Certificate
 	others map[string]engine.Probe
 }
@@ -32,11 +34,11 @@ func (m runningMember) Handshake(context.Context, string, string) ([][]byte, err
 	return [][]byte{m.shows.Raw}, nil
 }
 
+func (m runningMember) RunView() inrun.View { return m }
+
 func (m runningMember) OtherHosts(context.Context, func([]string, bool) bool) map[string]engine.Probe {
 	return m.others
 }
-
-func (runningMember) Outlook() ([]engine.Action, []string) { return nil, nil }
 
 // servePeers starts a server that asks for certificates of some CAs, and returns its URL.
 func servePeers(t *testing.T, cas ...nodetest.Pair) string {

@@ -34,7 +34,7 @@ type Origin struct {
 
 // OriginOf returns the origin of a step that works on the host of a probe.
 func OriginOf(w engine.Workspace, p engine.Probe) Origin {
-	host, _ := inrun.Entry(p)
+	host, _ := inrun.Of(p).Entry()
 	return Origin{Run: w.Run, Step: w.Step, Host: host}
 }
 

@@ -51,7 +51,7 @@ func readNeeds(ctx context.Context, p engine.Probe, present string) (needs, erro
 		return needs{}, err
 	}
 	isPresent := func(c record.Change) bool {
-		return c.Run() == present || operations.of(c.Run()) == inrun.Resumed(p).Operation
+		return c.Run() == present || operations.of(c.Run()) == inrun.Of(p).Resumed().Operation
 	}
 	for _, c := range slices.Backward(changes) {
 		if isPresent(c) {

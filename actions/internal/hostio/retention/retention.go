@@ -60,7 +60,7 @@ func Find(ctx context.Context, p engine.Probe, req Request) (old Old, err error)
 		return old, err
 	}
 	old.Foreign = map[string][]string{}
-	mayRemoveRenewal := req.Run == "" || inrun.HasAction(p, "renew-certs")
+	mayRemoveRenewal := req.Run == "" || inrun.Of(p).HasAction("renew-certs")
 	for _, run := range runs {
 		name := path.Base(run.dir)
 		if req.Parent == engine.ReplacedDir {

@@ -32,8 +32,8 @@ type host struct {
 }
 
 func newHost(ctx context.Context, p engine.Probe, r Restart) *host {
-	took, changes := inrun.SoFar(p)
-	h := &host{probe: p, restart: r, isPlan: inrun.IsPlan(p), runBegan: time.Now().Add(-took), runChanges: changes}
+	took, changes := inrun.Of(p).SoFar()
+	h := &host{probe: p, restart: r, isPlan: inrun.Of(p).IsPlan(), runBegan: time.Now().Add(-took), runChanges: changes}
 	h.overruling = readOverruling(p)
 	h.images = sync.OnceValues(func() ([]image, error) { return h.listImages(ctx) })
 	h.sandboxImage = sync.OnceValue(func() string { return h.findSandboxImage(ctx) })

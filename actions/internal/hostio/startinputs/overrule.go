@@ -37,7 +37,7 @@ type overruling struct {
 
 // readOverruling reads the variable, which may be a list or a text.
 func readOverruling(p engine.Probe) overruling {
-	value := inrun.Variable(p, overrulingVariable)
+	value := inrun.Of(p).Variable(overrulingVariable)
 	text := fmt.Sprint(value)
 	return overruling{isSet: value != nil && text != "[]", ids: idForm().FindAllString(text, -1)}
 }

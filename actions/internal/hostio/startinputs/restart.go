@@ -10,8 +10,13 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema/display"
 )
+
+// Checker is an action that tells the engine whether its processes would start again. Its two methods describe a
+// [Restart], and call [Restart.IsDoubtful] and [Restart.Check].
+type Checker = contract.StartChecker[engine.Probe, engine.Host, engine.Change]
 
 // Restart is what a step is about to restart. A process that is not running is not examined.
 type Restart struct {
@@ -82,7 +87,7 @@ func KubeletGetsNewSettings(ctx context.Context, p engine.Probe) bool {
 // RepairSparesKubelet reports whether a repair must leave a running kubelet alone, and warns if so. Without a kubelet,
 // it could not restart the control plane either.
 func RepairSparesKubelet(ctx context.Context, p engine.Probe) bool {
-	if !inrun.IsRepair(p) {
+	if !inrun.Of(p).IsRepair() {
 		return false
 	}
 	obstacle := ObstacleToKubelet(ctx, p)
@@ -97,7 +102,7 @@ func RepairSparesKubelet(ctx context.Context, p engine.Probe) bool {
 //
 // A repair is the last resort of its user, so it only gets a warning if a process would not start again.
 func (r Restart) Check(ctx context.Context, p engine.Probe) (Preparation, error) {
-	isRepair := inrun.IsRepair(p)
+	isRepair := inrun.Of(p).IsRepair()
 	onlyWarns := func(o obstacle) bool {
 		if o.losesKeys {
 			return r.Force

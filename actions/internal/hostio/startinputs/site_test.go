@@ -9,20 +9,22 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/kube"
 	"certbook/actions/kube/cri"
 	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	machine "certbook/engine/host"
+
+	"github.com/stretchr/testify/require"
 )
 
 // site is a plan on this machine, whose files and stand-ins for programs are in one directory. In texts, @ stands for
 // that.
 type site struct {
 	engine.Host
+	inrun.Outside
 	t   *testing.T
 	dir string
 
@@ -44,6 +46,8 @@ func newSite(t *testing.T) *site {
 	s.put("images", "example.test/apiserver:v1 x sha256:aa\n")
 	return s
 }
+
+func (s *site) RunView() inrun.View { return s }
 
 func (s *site) IsPlan() bool                            { return true }
 func (s *site) IsRepair() bool                          { return s.isRepair }

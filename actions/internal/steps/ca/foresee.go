@@ -61,9 +61,20 @@ func (h restoredHost) PublicKeys(ctx context.Context, paths ...string) (map[stri
 	return keys, err
 }
 
-// OtherHosts returns the other hosts of the run, which tell what a lost file contained.
-func (h restoredHost) OtherHosts(ctx context.Context, wanted func(groups []string, active bool) bool) map[string]engine.Probe {
-	return inrun.OtherHosts(ctx, h.Probe, wanted)
+var _ inrun.Viewer = restoredHost{}
+
+// RunView implements inrun.Viewer. The host has no name, so that its survey is not taken for that of the real host.
+func (h restoredHost) RunView() inrun.View { return onlyOtherHosts{run: inrun.Of(h.Probe)} }
+
+// onlyOtherHosts is a view with nothing but the other hosts of a run, which tell what a lost file contained.
+type onlyOtherHosts struct {
+	inrun.Outside
+	run inrun.View
+}
+
+// OtherHosts implements inrun.View.
+func (v onlyOtherHosts) OtherHosts(ctx context.Context, wanted func([]string, bool) bool) map[string]engine.Probe {
+	return v.run.OtherHosts(ctx, wanted)
 }
 
 // warnOfLaterGuesses adds to the changes of a plan the warnings about the damaged files that the new CAs will sign.

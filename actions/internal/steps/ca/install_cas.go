@@ -153,7 +153,7 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 		res.Changes = append(res.Changes, g.changes(a.Host)...)
 		res.Warnings = append(res.Warnings, a.warnOfMissingKey(g)...)
 	}
-	if inrun.IsPlan(p) && a.Master {
+	if inrun.Of(p).IsPlan() && a.Master {
 		warnOfLaterGuesses(ctx, afterFilling(p, gaps), &res)
 	}
 	res.Warnings = append(res.Warnings, a.keyless...)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -42,9 +41,9 @@ time, unless etcd is down.`,
 }
 
 var (
-	_ engine.Follower       = (*restartEtcd)(nil)
-	_ engine.Restarter      = (*restartEtcd)(nil)
-	_ optional.StartChecker = (*restartEtcd)(nil)
+	_ engine.Follower     = (*restartEtcd)(nil)
+	_ engine.Restarter    = (*restartEtcd)(nil)
+	_ startinputs.Checker = (*restartEtcd)(nil)
 )
 
 // Follow implements engine.Follower.

@@ -46,11 +46,6 @@ func (ca authority) withoutRevoked(own pki.Bundle) (pki.Bundle, bool) {
 	return order.CatchUp(own, present)
 }
 
-// observer is implemented by the Probe and the Host that the engine gives to an action.
-type observer interface {
-	OtherHost(ctx context.Context, name string) engine.Probe
-}
-
 // cluster reads the hosts that have CAs. It surveys each of them at most once.
 type cluster struct {
 	List
@@ -67,10 +62,8 @@ func (c *cluster) probe(ctx context.Context, host string) (engine.Probe, error) 
 	if host == c.Host {
 		return c.own, nil
 	}
-	if run, ok := c.own.(observer); ok {
-		if p := run.OtherHost(ctx, host); p != nil {
-			return p, nil
-		}
+	if p := inrun.Of(c.own).OtherHost(ctx, host); p != nil {
+		return p, nil
 	}
 	return nil, refuse(display.Message("its CA is on %s, which cannot be reached or is excluded", host),
 		display.Message("make %s reachable, or correct ca_host", host))
@@ -78,7 +71,7 @@ func (c *cluster) probe(ctx context.Context, host string) (engine.Probe, error) 
 
 // members returns the other hosts of a group that can be reached, and whether the inventory has any.
 func (c *cluster) members(ctx context.Context, group string) (reached []string, exist bool) {
-	probes := inrun.OtherHosts(ctx, c.own, func(groups []string, _ bool) bool {
+	probes := inrun.Of(c.own).OtherHosts(ctx, func(groups []string, _ bool) bool {
 		isMember := slices.Contains(groups, group)
 		exist = exist || isMember
 		return isMember

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"certbook/actions/internal/hostio/optional"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -42,10 +42,10 @@ unless its argument reload is false.`,
 }
 
 var (
-	_ engine.Follower       = (*reloadOthers)(nil)
-	_ engine.Restarter      = (*reloadOthers)(nil)
-	_ engine.Validator      = (*reloadOthers)(nil)
-	_ optional.StartChecker = (*reloadOthers)(nil)
+	_ engine.Follower     = (*reloadOthers)(nil)
+	_ engine.Restarter    = (*reloadOthers)(nil)
+	_ engine.Validator    = (*reloadOthers)(nil)
+	_ startinputs.Checker = (*reloadOthers)(nil)
 )
 
 // Follow implements engine.Follower.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -84,12 +84,12 @@ server SANs or Kubernetes users and groups, unless the entry allows it.`,
 }
 
 var (
-	_ engine.Follower       = (*renewOthers)(nil)
-	_ engine.Restarter      = (*renewOthers)(nil)
-	_ engine.Restorer       = (*renewOthers)(nil)
-	_ engine.Reverter       = (*renewOthers)(nil)
-	_ engine.Validator      = (*renewOthers)(nil)
-	_ optional.StartChecker = (*renewOthers)(nil)
+	_ engine.Follower     = (*renewOthers)(nil)
+	_ engine.Restarter    = (*renewOthers)(nil)
+	_ engine.Restorer     = (*renewOthers)(nil)
+	_ engine.Reverter     = (*renewOthers)(nil)
+	_ engine.Validator    = (*renewOthers)(nil)
+	_ startinputs.Checker = (*renewOthers)(nil)
 )
 
 // work is what a renewal has to do on a host.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/kube/kubetest"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
@@ -26,8 +27,11 @@ const (
 // balancer is a host that is no master. It can read the master m1, as in a run.
 type balancer struct {
 	*host.Host
+	inrun.Outside
 	master engine.Probe
 }
+
+func (b balancer) RunView() inrun.View { return b }
 
 func (b balancer) OtherHost(context.Context, string) engine.Probe { return b.master }
 

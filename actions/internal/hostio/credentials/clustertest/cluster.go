@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube/kubetest"
 	"certbook/actions/node/nodetest"
@@ -72,6 +73,7 @@ func KeyID(p nodetest.Pair) string { return pki.KeyID(p.Cert.RawSubjectPublicKey
 // Host is a host of a Cluster.
 type Host struct {
 	engine.Host
+	inrun.Outside
 	Groups   []string
 	Inactive bool // the run does not work on it
 	Runs     bool // its API server accepts connections; see PutAPIServer
@@ -177,6 +179,9 @@ func (h *Host) Handshake(context.Context, string, string) ([][]byte, error) {
 	}
 	return [][]byte{}, nil
 }
+
+// RunView implements inrun.Viewer.
+func (h *Host) RunView() inrun.View { return h }
 
 // OtherHosts returns the selected hosts of the cluster, as the engine does.
 func (h *Host) OtherHosts(_ context.Context, wanted func(groups []string, active bool) bool) map[string]engine.Probe {

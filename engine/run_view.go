@@ -1,0 +1,150 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"reflect"
+	"slices"
+	"time"
+
+	"certbook/engine/internal/resume"
+	"certbook/internal/contract"
+)
+
+// runView is what an action can learn about its run. [contract.View] describes the methods.
+type runView = contract.View[Probe, Action, Change]
+
+// The Probe of Check and the Host of Apply both have the view.
+var (
+	_ contract.Viewer[Probe, Action, Change] = readOnly{}
+	_ contract.Viewer[Probe, Action, Change] = (*recorder)(nil)
+)
+
+// stepView is the runView of one step on one host.
+type stepView struct {
+	s     *stepRun
+	other string // It names the probe's host, if that is not the machine on which the step runs.
+}
+
+func (v stepView) IsPlan() bool   { return v.s.plan.Run.Plan || v.s.isAhead }
+func (v stepView) IsRepair() bool { return v.s.isRepair }
+
+func (v stepView) Entry() (name string, groups []string) {
+	name = cmp.Or(v.other, v.s.machine().name)
+	return name, v.s.plan.Hosts[name].Groups
+}
+
+func (v stepView) Variable(name string) any {
+	if !v.s.plan.Reads(name) {
+		return nil
+	}
+	host, _ := v.Entry()
+	return v.s.plan.Hosts[host].Vars[name]
+}
+
+func (v stepView) OtherHosts(ctx context.Context, wanted func(groups []string, active bool) bool) map[string]Probe {
+	return v.s.observe(ctx, func(_ string, groups []string, active bool) bool { return wanted(groups, active) })
+}
+
+func (v stepView) OtherHost(ctx context.Context, name string) Probe {
+	return v.s.observe(ctx, func(other string, _ []string, _ bool) bool { return other == name })[name]
+}
+
+func (v stepView) StartedHosts() []string {
+	batches := v.s.play.Batches
+	own := slices.IndexFunc(batches, func(batch []string) bool { return slices.Contains(batch, v.s.h.name) })
+	if own < 0 { // --limit excludes the host, and the step only reads it.
+		return v.s.play.Hosts()
+	}
+	return slices.Concat(batches[:own+1]...)
+}
+
+func (v stepView) SoFar() (took time.Duration, changes []Change) {
+	s := v.s
+	took = s.Now().Sub(s.began)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, play := range s.plan.Plays {
+		for _, step := range stepsOn(s.h.name, play.Steps) {
+			changes = append(changes, s.changesOf(s.h.name, step.ID)...)
+		}
+	}
+	return took, changes
+}
+
+func (v stepView) Resumed() contract.Past {
+	earlier := &v.s.plan.past
+	past := contract.Past{Operation: v.s.plan.Run.Operation}
+	for key, step := range earlier.steps {
+		switch {
+		case key.Host != v.s.h.name:
+		case step.verdict == resume.Skip && !earlier.results[key.Host][key.Step].tolerated:
+			past.Done = append(past.Done, step.workspace)
+		case step.wasRolledBack:
+			past.RolledBack = append(past.RolledBack, step.workspace)
+		}
+	}
+	return past
+}
+
+func (v stepView) WasApplied() bool {
+	source := v.s.source()
+	return v.s.intent != nil || source.plan.past.step(source.h.name, source.step.ID).unverified
+}
+
+func (v stepView) HasAction(name string) bool {
+	hasAction := func(step *PlannedStep) bool { return step.Action == name && step.Off == "" }
+	return slices.ContainsFunc(v.s.plan.Plays, func(play PlannedPlay) bool {
+		return play.hasHost(v.s.h.name) && slices.ContainsFunc(stepsOn(v.s.h.name, play.Steps), hasAction)
+	})
+}
+
+func (v stepView) ChecksStartOf(process string) bool {
+	return slices.ContainsFunc(v.s.laterSteps(), func(later *stepRun) bool {
+		mayRestart := later.step.Off == "" && slices.Contains(later.bound().mayRestart, process)
+		return mayRestart && later.checksStart()
+	})
+}
+
+func (v stepView) SureToFollow() (actions []Action) {
+	for _, later := range v.s.stepsAfter() {
+		if !v.s.isSurelyFollowedBy(later) {
+			continue
+		}
+		if action, err := later.newAction(); err == nil {
+			actions = append(actions, action)
+		}
+	}
+	return actions
+}
+
+// isSurelyFollowedBy reports whether a later step belongs to the same play, and has to succeed if this one has. It must
+// have no condition, or the same unchanging one as this step.
+func (s *stepRun) isSurelyFollowedBy(later *stepRun) bool {
+	isOtherStepOfPlay := later.play == s.play && later.step.documentID != s.step.documentID
+	own, other := s.bound().when, later.bound().when
+	runsWithIt := other == nil || own != nil && other.Static() && other.Text == own.Text
+	return isOtherStepOfPlay && runsWithIt && later.step.Off == "" && !later.step.Warns
+}
+
+func (v stepView) MayFollow(ctx context.Context, like Action, outputs any) (actions []Action, complete bool) {
+	s := v.s.source()
+	f := s.newForesight(s.laterSteps())
+	defer f.forget()
+	f.assume(s, &stepResult{status: StatusOK, outputs: outputs})
+	complete = true
+	for _, later := range f.later {
+		if later.step.spec.Arguments() != reflect.TypeOf(like).Elem() {
+			continue
+		}
+		if runs, err := f.wouldRun(ctx, later); err == nil && !runs {
+			continue
+		}
+		if action, err := f.actionOf(ctx, later); err == nil {
+			actions = append(actions, action)
+		} else {
+			complete = false
+		}
+	}
+	return actions, complete
+}

@@ -1,0 +1,82 @@
+// Package contract declares what the engine and Certbook's own actions have agreed on, beyond the public interfaces in
+// engine/action.go. It has the other optional methods of an action, and the [View] that an action has of its run.
+// Nothing here is released, so all of it may change.
+//
+// The engine imports this package, so this package cannot name the engine's types. The type parameters Probe, Host,
+// Action and Change always stand for the engine's types of the same names.
+package contract
+
+import "context"
+
+// Rehearser is an action that can tell before its turn that it would fail, for a reason that Check does not look for.
+// A run finds that out by trying, so it usually does not ask.
+type Rehearser[Probe any] interface {
+	// Rehearse returns the error that the step would have. The probe shows the files of earlier steps as pending.
+	//
+	// A plan calls it after a Check that has found changes, and for a query. The error counts if it says on which
+	// paths it depends (actions/internal/model/refusal), and no earlier step may write those. See
+	// [Description.VerifiesUse] for the only other call.
+	Rehearse(ctx context.Context, p Probe) error
+}
+
+// StartChecker is an engine.Restarter that can tell whether a process would start again. No rollback can undo a
+// restart, so the engine asks it on all hosts before the run's first change, and again just before its Apply.
+type StartChecker[Probe, Host, Change any] interface {
+	// MayNotStart is a quick look at all that MayRestart has named. It has the same arguments as that, and must not
+	// change the action. Unless it returns true, the run does not work out in advance what the step restarts.
+	MayNotStart(ctx context.Context, p Probe) bool
+
+	// CheckStart is called after a Check that has found changes. It returns an error if those would stop a process
+	// that does not start again. Otherwise prepare, which may be nil, gets what the start needs, such as an image.
+	// That must be harmless, because it is not rolled back.
+	CheckStart(ctx context.Context, p Probe, changes []Change) (prepare func(context.Context, Host) error, err error)
+}
+
+// StateKeeper is an engine.Follower whose rollback depends on the state that its object had before the run, as a
+// service that was stopped must be stopped again. Its own Check comes too late for that, because any earlier step may
+// change the state.
+type StateKeeper[Probe any] interface {
+	// ReadState returns that state, or nil. An argument that depends on another step is still empty.
+	ReadState(ctx context.Context, p Probe) map[string]string
+
+	// RecallState gives it to the action that runs, which logs it in Change.Before. A later rollback passes those.
+	RecallState(details map[string]string)
+}
+
+// NoteTaker is an action that keeps what its Check has seen in engine.LockDir, for later runs. Like the lock, such
+// notes are no change of the host, so they are neither logged nor rolled back.
+type NoteTaker[Host any] interface {
+	// TakeNotes is called after Check, if the run has locked the host.
+	TakeNotes(ctx context.Context, h Host)
+}
+
+// Describer is an action with facts that depend on its arguments, or on what it has done. Those that never vary belong
+// in engine.Spec.
+type Describer interface {
+	// Describe may be called at any time, also before the run, when some arguments are still empty.
+	Describe() Description
+}
+
+// Description has the facts of a [Describer]. Any other action has the zero value.
+type Description struct {
+	// Printed is a text for people, such as the output of a command. The terminal, the log and the report show it
+	// however the step ends.
+	Printed string
+
+	// Undo is the command or request of Revert, for the plan of a rollback.
+	Undo string
+
+	// Pruned names the old versions of files that Apply has removed on the controller, or would remove.
+	Pruned []string
+
+	// IsOptional is set if a file that cannot be written does not fail the step. It then does not fail a plan either.
+	IsOptional bool
+
+	// IsCheckedEarly is set if a plan calls Check even if it cannot know whether the step will run. The error counts
+	// if only other arguments can mend it.
+	IsCheckedEarly bool
+
+	// VerifiesUse is set if the step fails while a process uses an old file. The action must be a [Rehearser]. If a
+	// run would write files and then restart nothing, the engine rehearses the step before the first change.
+	VerifiesUse bool
+}

@@ -1,0 +1,122 @@
+package contract
+
+import (
+	"context"
+	"time"
+)
+
+// View is what an action can learn about the run to which its step belongs. An action gets it from its Probe or Host
+// with inrun.Of. engine/run_view.go has the answers.
+type View[Probe, Action, Change any] interface {
+	// IsPlan reports whether the step is only asked what it would do: in a plan, or before its turn in a run.
+	IsPlan() bool
+
+	// IsRepair reports whether 'certbook repair' has started the run.
+	IsRepair() bool
+
+	// Entry returns the name and the groups that the inventory has for the probe's host.
+	Entry() (name string, groups []string)
+
+	// Variable returns the value that a variable has for the probe's host. It is nil if the playbook does not read it.
+	Variable(name string) any
+
+	// OtherHosts returns the wanted hosts of the inventory for reading, by name. It leaves out the step's own host,
+	// those that cannot be reached, and those that --limit excludes by name.
+	//
+	// It asks wanted about every other host, one at a time, so a caller can tell how many are left out. active says
+	// whether the run works on that host, and had seen no failure there when the play began.
+	OtherHosts(ctx context.Context, wanted func(groups []string, active bool) bool) map[string]Probe
+
+	// OtherHost returns one such host, or nil if OtherHosts would leave it out.
+	OtherHost(ctx context.Context, name string) Probe
+
+	// StartedHosts returns the hosts of the step's batch, and those of the earlier batches.
+	StartedHosts() []string
+
+	// SoFar returns how long the run has taken, and what its steps have changed on the host. In a plan, those are the
+	// changes that they would have made.
+	SoFar() (took time.Duration, changes []Change)
+
+	// Resumed returns the past of a resumed run. It is zero for a new one.
+	Resumed() Past
+
+	// WasApplied reports whether the step has begun a change that is not verified yet, in this run or in one that it
+	// resumes. What Check finds on the host may then be incomplete.
+	WasApplied() bool
+
+	// HasAction reports whether the playbook has a step with this action for the host.
+	HasAction(name string) bool
+
+	// ChecksStartOf reports whether a later step makes sure that a process starts again, before it restarts that.
+	ChecksStartOf(process string) bool
+
+	// SureToFollow returns the actions of the later steps that the play is sure to run on the host, as far as their
+	// arguments are known. An action may then refuse to begin what one of these could not complete.
+	SureToFollow() []Action
+
+	// MayFollow returns the actions of the later steps that may run on the host, and have the same type as like. Their
+	// conditions and arguments see outputs as those of the present step. complete is false if the arguments of such a
+	// step are not known yet.
+	MayFollow(ctx context.Context, like Action, outputs any) (actions []Action, complete bool)
+}
+
+// Past is what the attempts that a run resumes have done on a host. It names steps as engine.Workspace does.
+type Past struct {
+	Operation  string   // It is the ID of the first attempt.
+	Done       []string // These steps do not run again.
+	RolledBack []string
+}
+
+// Viewer is a Probe or a Host that belongs to a run.
+type Viewer[Probe, Action, Change any] interface {
+	RunView() View[Probe, Action, Change]
+}
+
+// Outside is the view of an action that runs without the engine, as in a test. Each answer is empty.
+type Outside[Probe, Action, Change any] struct{}
+
+// IsPlan implements [View].
+func (Outside[_, _, _]) IsPlan() bool { return false }
+
+// IsRepair implements [View].
+func (Outside[_, _, _]) IsRepair() bool { return false }
+
+// Entry implements [View].
+func (Outside[_, _, _]) Entry() (string, []string) { return "", nil }
+
+// Variable implements [View].
+func (Outside[_, _, _]) Variable(string) any { return nil }
+
+// OtherHosts implements [View].
+func (Outside[Probe, _, _]) OtherHosts(context.Context, func([]string, bool) bool) map[string]Probe {
+	return nil
+}
+
+// OtherHost implements [View].
+func (Outside[Probe, _, _]) OtherHost(context.Context, string) (none Probe) { return none }
+
+// StartedHosts implements [View].
+func (Outside[_, _, _]) StartedHosts() []string { return nil }
+
+// SoFar implements [View].
+func (Outside[_, _, Change]) SoFar() (time.Duration, []Change) { return 0, nil }
+
+// Resumed implements [View].
+func (Outside[_, _, _]) Resumed() Past { return Past{} }
+
+// WasApplied implements [View].
+func (Outside[_, _, _]) WasApplied() bool { return false }
+
+// HasAction implements [View].
+func (Outside[_, _, _]) HasAction(string) bool { return false }
+
+// ChecksStartOf implements [View].
+func (Outside[_, _, _]) ChecksStartOf(string) bool { return false }
+
+// SureToFollow implements [View].
+func (Outside[_, Action, _]) SureToFollow() []Action { return nil }
+
+// MayFollow implements [View].
+func (Outside[_, Action, _]) MayFollow(context.Context, Action, any) ([]Action, bool) {
+	return nil, true
+}
