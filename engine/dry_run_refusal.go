@@ -3,8 +3,10 @@ package engine
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
+
+	"certbook/engine/internal/forecast"
+	"certbook/schema/display"
 )
 
 // After a planned change, a plan cannot rely on most errors of later steps. This file finds those on which it can,
@@ -19,58 +21,26 @@ type refusal interface {
 	DependsOn() []string
 }
 
-// isCertain reports whether a run would have an error of Check too, after the changes of the earlier steps.
-func (s *stepRun) isCertain(err error) bool {
-	refused, ok := errors.AsType[refusal](err)
-	if !ok {
-		return false
+// failure describes an error of the step to package forecast.
+func (s *stepRun) failure(err error) forecast.Failure {
+	failure := forecast.Failure{Step: s.step.ID, IsElsewhere: s.step.On != "", IsOfProgram: errors.As(err, new(*ExitError))}
+	if refused, ok := errors.AsType[refusal](err); ok {
+		failure.IsRefusal, failure.DependsOn = true, refused.DependsOn()
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	written := slices.Collect(maps.Keys(s.h.pending))
-	if s.step.On != "" { // The steps of any host may have written to that machine.
-		written = s.plannedFiles
-	}
-	// What the same step does on other hosts does not prepare this one.
-	mayWriteAnything := slices.ContainsFunc(s.unknownWriters, func(id string) bool { return id != s.step.ID })
-	for _, path := range refused.DependsOn() {
-		isWritten := func(pending string) bool { return related(path, pending) }
-		mayChange := mayWriteAnything || slices.ContainsFunc(written, isWritten)
-		if mayChange && !s.isBelowFile(path) {
-			return false
+	return failure
+}
+
+// isCertain reports whether a run would have an error too, after the changes of the earlier steps.
+func (s *stepRun) isCertain(err error) bool { return s.h.forecast.IsCertain(s.failure(err)) }
+
+// rehearse returns the error that the step is certain to have in a run, or nil.
+func (s *stepRun) rehearse(ctx context.Context, action Action, p Probe) error {
+	if r, ok := action.(rehearser); ok {
+		if err := r.Rehearse(ctx, s.readOnly(p)); s.isCertain(err) {
+			return err
 		}
 	}
-	return true
-}
-
-// mayBeMended reports whether an error is a refusal about a path that an earlier step of the same host may write.
-func (s *stepRun) mayBeMended(err error) bool {
-	refused, ok := errors.AsType[refusal](err)
-	if !ok {
-		return false
-	}
-	mayWriteAnything := func(earlier *StepReport) bool { return earlier.Status == StatusPending && earlier.Effect == Changes }
-	return slices.ContainsFunc(refused.DependsOn(), func(path string) bool {
-		isWritten := func(pending string) bool { return related(path, pending) }
-		return slices.ContainsFunc(s.h.reports, mayWriteAnything) || slices.ContainsFunc(slices.Collect(maps.Keys(s.h.pending)), isWritten)
-	})
-}
-
-// recordUnknownFiles records that a step of a plan may write files which it does not name, on any machine.
-func (s *stepRun) recordUnknownFiles(status Status, changes []Change) {
-	hasNoFile := func(c Change) bool { return c.Path+c.Controller == "" }
-	isUnknown := status == StatusPending || status == StatusPlanned && slices.ContainsFunc(changes, hasNoFile)
-	if !isUnknown {
-		return
-	}
-	effect := s.step.bound(s.h.name).effect
-	mayWrite := (effect == Changes || effect == Prepares) && !s.step.spec.OnlyRestarts
-	if mayWrite || s.step.isCommand() {
-		s.h.regularFiles = nil
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.unknownWriters = appendNew(s.unknownWriters, s.step.ID)
-	}
+	return nil
 }
 
 // refusalOfArguments returns an error if the step fails whenever it runs, whatever happens before.
@@ -83,8 +53,66 @@ func (s *stepRun) refusalOfArguments(ctx context.Context) error {
 		return nil
 	}
 	_, err := action.Check(ctx, s.readOnly(s.recorder()))
-	if refused, ok := errors.AsType[refusal](err); ok && len(refused.DependsOn()) == 0 {
+	if failure := s.failure(err); failure.IsRefusal && len(failure.DependsOn) == 0 {
 		return err
 	}
 	return nil
+}
+
+// rehearseFiles returns the error that a run is certain to have when it writes the files of some changes, or nil.
+func (s *stepRun) rehearseFiles(ctx context.Context, action Action, changes []Change) error {
+	if descriptionOf(action).IsOptional {
+		return nil
+	}
+	writesRegularFiles := s.step.spec.CheckFiles != nil
+	for _, file := range s.foreseen(changes).Files {
+		for _, earlier := range s.h.forecast.RegularFiles() {
+			switch {
+			case file.IsBelow(earlier):
+				return display.Errorf("cannot write %s, because %s will be a file after step %s; choose another path",
+					file.Path, earlier.Path, earlier.Step)
+			case writesRegularFiles && earlier.IsBelow(file):
+				return display.Errorf(
+					"cannot write %s, because it will be a directory after step %s; choose another path",
+					file.Path, earlier.Step)
+			}
+		}
+	}
+	if !writesRegularFiles {
+		return nil
+	}
+	if err := s.step.spec.CheckFiles(ctx, s.readOnly(s.recorder()), changes); s.isCertain(err) {
+		return err
+	}
+	return nil
+}
+
+// warnOfRestart is prepareRestart for a plan. That has already failed if a refusal is certain.
+func (s *stepRun) warnOfRestart(ctx context.Context, action Action, p Probe, changes []Change) {
+	if _, err := s.checkStart(ctx, action, p, changes); err != nil {
+		warning := display.Message("step %s fails unless an earlier step fixes this: %v", s.step.ID, err)
+		s.warnings = append(s.warnings, warning)
+	}
+}
+
+// programChecker is a Machine whose Lock refuses a host that lacks a program.
+type programChecker interface {
+	// CheckPrograms returns that error, and changes nothing.
+	CheckPrograms(ctx context.Context) error
+}
+
+// rehearseLocks fails the hosts of a plan on which a run could not begin, and reports whether there is none.
+func (x *execution) rehearseLocks(ctx context.Context) bool {
+	names := slices.DeleteFunc(x.plan.machines(), x.plan.isController)
+	x.forEachHost(names, func(h *hostState) {
+		machine, ok := h.conn.(programChecker)
+		if !ok || h.dialErr != nil {
+			return
+		}
+		if err := machine.CheckPrograms(ctx); err != nil && ctx.Err() == nil {
+			h.err, h.outcome = err, OutcomeUnchanged
+			x.emit(Event{Kind: HostFinished, Host: h.name, Outcome: h.outcome, Error: err.Error()})
+		}
+	})
+	return x.failures(names) == 0
 }

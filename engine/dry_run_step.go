@@ -3,10 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"maps"
-	"path"
 	"reflect"
 	"slices"
 
@@ -15,44 +12,35 @@ import (
 	"certbook/schema/display"
 )
 
-// In a plan, a step is only checked. It also says which files and what else it would change, so that
-// the check of a later step is not wrong because nothing has changed yet.
+// In a plan, a step is only checked. Its changes go into the forecast of its host, so that the check of a later step
+// is not wrong because nothing has changed yet.
 
 // preview finds out what the step would change.
 func (s *stepRun) preview(ctx context.Context, action Action) {
-	if queryOf(action) != "" && !s.Queries {
-		if err := s.rehearse(ctx, action, s.recorder()); err != nil {
-			s.fail(ctx, err, Result{})
-		} else {
-			s.withholdQuery(queryOf(action))
-		}
+	query := queryOf(action)
+	if query != "" && !s.Queries {
+		s.withholdQuery(ctx, action, query)
 		return
 	}
-	checking := ctx
-	if timeout := s.timeout(action); timeout > 0 {
-		var cancel context.CancelFunc
-		checking, cancel = context.WithTimeout(ctx, timeout)
-		defer cancel()
-	}
-	probe := &planProbe{Probe: s.recorder(), unresponsive: &s.machine().unresponsive, now: s.Now}
+	checking, cancel := s.withTimeout(ctx, action)
+	defer cancel()
+	probe := &planProbe{Probe: s.recorder(), silent: &s.machine().silent, now: s.Now}
 	if s.machine() == s.h {
-		if s.h.memory == nil {
-			s.h.memory = &memory{}
-		}
-		probe.pending = s.pendingFiles()
-		probe.memory = s.h.memory
-		// An action may only reuse its conclusions while no earlier step would change what they were drawn from.
-		if len(s.h.pending) == 0 && !s.h.pendingOther {
+		probe.pending, probe.memory = s.pendingFiles(), s.h.memory
+		if s.h.forecast.IsUnchanged() { // Only then may an action reuse its conclusions.
 			checking = context.WithValue(checking, memoryKey{}, s.h.memory)
 		}
 	}
 	s.attempt, s.action = 1, action
 	res, err := s.checkRecovering(checking, action, probe)
-	if err == nil && res.Postponed != "" {
+	switch {
+	case err != nil && query != "":
+		err = cmp.Or(s.rehearse(checking, action, probe), err) // Its program may not exist.
+	case err != nil:
+	case res.Postponed != "":
 		s.end(StatusOK, Event{Kind: StepOK}, s.withDueWork(ctx, res))
 		return
-	}
-	if err == nil && len(res.Changes) > 0 {
+	case len(res.Changes) > 0:
 		refused := cmp.Or(s.rehearseFiles(checking, action, res.Changes), s.rehearse(checking, action, probe))
 		if refused != nil {
 			s.fail(ctx, refused, res)
@@ -60,22 +48,29 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 		}
 		s.warnOfRestart(checking, action, probe, res.Changes)
 	}
-	if queryOf(action) != "" && err != nil {
-		err = cmp.Or(s.rehearse(checking, action, probe), err) // Its program may not exist.
-	}
 	onlyReads := s.step.spec.effect(action) == Reads
 	switch reason, dependsOn := s.whyPending(probe, onlyReads, res, err); {
 	case reason != "":
 		s.dependsOn = dependsOn
+		s.h.forecast.Add(s.asUndecided())
 		s.endInPlan(ctx, StatusPending, Event{Kind: StepPending, Message: reason}, res)
 	case err != nil:
 		s.fail(ctx, err, res)
 	case len(res.Changes) == 0:
 		s.end(StatusOK, Event{Kind: StepOK}, res)
 	default:
-		s.recordPlanned(res.Changes)
+		s.h.forecast.Add(s.foreseen(res.Changes))
 		s.endInPlan(ctx, StatusPlanned, Event{Kind: StepPlanned, Changes: res.Changes}, res)
 	}
+}
+
+// pendingFiles returns the steps that would write the host's files before this step, by path. An action for
+// certificates knows that a key is replaced with its certificate. An action for any host has to be told.
+func (s *stepRun) pendingFiles() map[string]string {
+	if scope := s.step.spec.Scope; scope == ScopeAnyHost || scope == ScopeAnyHostAsRoot {
+		return s.h.forecast.PendingWithCompanions()
+	}
+	return s.h.forecast.Pending()
 }
 
 // whyPending returns why the result of Check may be different once the earlier steps have made their changes.
@@ -84,25 +79,29 @@ func (s *stepRun) whyPending(probe *planProbe, onlyReads bool, res Result, err e
 	failed := err != nil
 	foundNothing := len(res.Changes) == 0
 	readPendingFiles := len(probe.read) > 0
-	observesOtherChanges := onlyReads && s.otherPending()
-	switch writer := s.controllerWriter(res); {
+	observesOtherChanges := onlyReads && s.forecast.HasOtherChanges() // A read-only action may look at several hosts.
+	switch writer, command := s.forecast.ControllerWriter(res.Controller), s.h.forecast.LastCommand(); {
 	case writer != "" && foundNothing:
 		return "checked after step " + writer, writer
 	case s.isCertain(err):
 		return "", ""
 	case readPendingFiles && (failed || onlyReads):
 		return "checked after step " + probe.steps(), probe.steps()
-	case failed && (s.mayResolve(err) || observesOtherChanges):
+	case failed && (s.h.forecast.MayMend(s.failure(err)) || observesOtherChanges):
 		return display.Message("checked after the changes; now: %v", err), ""
-	case !failed && foundNothing && s.h.pendingAny != "":
-		command := s.h.pendingAny
+	case !failed && foundNothing && command != "":
 		return "checked after step " + command + ", which may change anything; now there is nothing to do", command
 	}
 	return "", ""
 }
 
 // withholdQuery ends a step whose program a plan must not run, because a document names it.
-func (s *stepRun) withholdQuery(line string) {
+func (s *stepRun) withholdQuery(ctx context.Context, action Action, line string) {
+	if err := s.rehearse(ctx, action, s.recorder()); err != nil {
+		s.fail(ctx, err, Result{})
+		return
+	}
+	s.h.forecast.Add(s.asUndecided())
 	s.end(StatusPending, Event{Kind: StepPending, Message: "not run, because a document names the program: " + line}, Result{})
 	s.h.reports[len(s.h.reports)-1].Withheld = line
 }
@@ -110,9 +109,9 @@ func (s *stepRun) withholdQuery(line string) {
 // endPending ends a step that cannot be checked yet, so that it is unknown what it would change.
 func (s *stepRun) endPending(ctx context.Context, dependsOn, reason string) {
 	s.dependsOn = dependsOn
-	if s.step.bound(s.h.name).effect != Reads {
-		s.recordOther()
-	}
+	step := s.asUndecided()
+	step.HasOtherChanges = s.bound().effect != Reads
+	s.h.forecast.Add(step)
 	s.endInPlan(ctx, StatusPending, Event{Kind: StepPending, Message: reason}, Result{})
 }
 
@@ -145,79 +144,9 @@ func (s *stepRun) hasPendingArguments() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(s.step.bound(s.h.name).exprs)), isPending)
 }
 
-// recordPlanned records what the step would change, for the steps after it.
-func (s *stepRun) recordPlanned(changes []Change) {
-	if s.h.pending == nil {
-		s.h.pending = map[string]string{}
-	}
-	if s.step.spec.CheckFiles != nil {
-		s.h.regularFiles = append(s.h.regularFiles, s.filesOf(changes)...)
-	}
-	for _, c := range changes {
-		if file := cmp.Or(c.Controller, c.Path); file != "" {
-			s.mu.Lock()
-			s.plannedFiles = append(s.plannedFiles, file)
-			s.mu.Unlock()
-		}
-		switch {
-		case c.Controller != "":
-			s.mu.Lock()
-			s.controllerFiles[c.Controller] = s.h.name + "/" + s.step.ID
-			s.mu.Unlock()
-		case c.Path == "":
-			s.recordOther()
-		default:
-			s.h.pending[path.Clean(c.Path)] = s.step.ID
-		}
-	}
-}
-
-// controllerWriter returns the step, on any host, that would write the file on the
-// controller that Check has looked at, or "".
-func (s *stepRun) controllerWriter(res Result) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.controllerFiles[res.Controller]
-}
-
-// recordOther records that the step would change something other than files.
-func (s *stepRun) recordOther() {
-	isCommand := s.step.isCommand()
-	if isCommand && s.step.bound(s.h.name).effect == Waits {
-		return // The document says that this command is harmless.
-	}
-	s.h.pendingOther = true
-	if isCommand {
-		s.h.pendingAny = s.step.ID
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.anyPendingOther = true
-}
-
-// otherPending reports whether an earlier step would change something other than files
-// on any host: a read-only action may look at several.
-func (s *stepRun) otherPending() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.anyPendingOther
-}
-
-// mayResolve reports whether an error of Check may disappear once the earlier changes
-// are made. Reads of pending files are known. Any other change, such as a restart, may
-// resolve any error, and a command may read any file.
-func (s *stepRun) mayResolve(err error) bool {
-	var exit *ExitError
-	return s.h.pendingOther || len(s.h.pending) > 0 && errors.As(err, &exit) || s.mayBeMended(err)
-}
-
 // checkRecovering calls Check, and turns a panic of the action into an error.
 func (s *stepRun) checkRecovering(ctx context.Context, action Action, p Probe) (res Result, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("internal error in action %s: %v", s.step.Action, p)
-		}
-	}()
+	defer s.recoverFromAction(&err)
 	return s.check(ctx, action, p)
 }
 

@@ -146,3 +146,10 @@ func TestAnActionSeesTheArgumentsOfLaterSteps(t *testing.T) {
 	query := "{id: q, action: command, with: {key: q, asks: true}}"
 	require.Equal(t, want, outputs(append(steps, query, "{id: e, action: put, with: {key: 'x${steps.q.have}'}}")...))
 }
+
+func TestLaterStepsAreCheckedOnTheirOwnHost(t *testing.T) {
+	w := newWorld()
+	require.NoError(t, w.run(t, playOf("{id: far, action: look, on: m3}", restarts)).Err)
+	require.Contains(t, w.log, "m1 get quick-look")
+	require.NotContains(t, w.log, "m3 get quick-look")
+}

@@ -220,11 +220,7 @@ func (s *stepRun) revert(ctx context.Context, a *appliedStep) error {
 // revertAllAttempts undoes what this run has done with the step, and then what earlier attempts have.
 func (s *stepRun) revertAllAttempts(ctx context.Context, a *appliedStep) (err error) {
 	defer s.forgetAllHosts()
-	defer func() {
-		if p := recover(); p != nil { // The other steps are still reverted.
-			err = fmt.Errorf("internal error in action %s: %v", s.step.Action, p)
-		}
-	}()
+	defer s.recoverFromAction(&err) // The other steps are still reverted.
 	if own, ok := a.action.(Reverter); ok {
 		if err := own.Revert(ctx, s.recorder()); err != nil {
 			return err

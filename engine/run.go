@@ -10,6 +10,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"certbook/engine/internal/forecast"
+	"certbook/engine/internal/recall"
 )
 
 // Runner runs plans. It has no access to the outside except through its fields.
@@ -152,7 +155,7 @@ type execution struct {
 	views           map[string]map[string]any // the hosts as expressions see them
 	ranOn           map[string]string         // by step with once: the host on which it has run
 	places          placesState               // what the places of the run have to know of each other
-	remembered      map[string]*memory        // by host; see Remember
+	remembered      map[string]*recall.Memory // by host; see Remember
 	anyFailed       bool                      // A step has failed, or a host could not be reached.
 	interruptLogged bool
 	logErr          error          // why events can no longer be logged
@@ -160,37 +163,32 @@ type execution struct {
 	runLocks        []*heldRunLock // the locks that steps have taken
 	runLockErr      error          // why one of them was lost
 
-	// These are only used by a plan.
-	anyPendingOther bool              // On some host, an earlier step would change something other than files.
-	unknownWriters  []string          // In a plan, these steps may write files that they do not name.
-	plannedFiles    []string          // In a plan, steps would write these files, on any machine.
-	controllerFiles map[string]string // by file on the controller: the HOST/STEP that would write it
+	forecast forecast.Run // It has what the steps of a plan would have changed so far.
 }
 
 func newExecution(r *Runner, plan *Plan) *execution {
 	x := &execution{
-		remembered:      map[string]*memory{},
-		Runner:          r,
-		plan:            plan,
-		secrets:         plan.secrets.clone(),
-		specs:           plan.specs(),
-		gates:           plan.plannedGates(),
-		outputReads:     sync.OnceValue(plan.readOutputs),
-		hosts:           map[string]*hostState{},
-		views:           map[string]map[string]any{},
-		ranOn:           map[string]string{},
-		controllerFiles: map[string]string{},
+		remembered:  map[string]*recall.Memory{},
+		Runner:      r,
+		plan:        plan,
+		secrets:     plan.secrets.clone(),
+		specs:       plan.specs(),
+		gates:       plan.plannedGates(),
+		outputReads: sync.OnceValue(plan.readOutputs),
+		hosts:       map[string]*hostState{},
+		views:       map[string]map[string]any{},
+		ranOn:       map[string]string{},
 	}
 	maps.Copy(x.ranOn, plan.past.ranOn)
 	for _, name := range plan.HostNames() {
-		h := newHostState(name)
+		h := x.newHostState(name)
 		h.findings = slices.Clone(plan.past.findings[name])
 		h.due = plan.past.due[name]
 		x.hosts[name] = h
 	}
 	for _, name := range slices.Concat(plan.excludedHosts(), plan.machines()) {
 		if x.hosts[name] == nil {
-			x.hosts[name] = newHostState(name)
+			x.hosts[name] = x.newHostState(name)
 			x.others = append(x.others, x.hosts[name])
 		}
 	}

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"certbook/engine/internal/forecast"
+	"certbook/engine/internal/recall"
 )
 
 // hostState is the state of one host during a run. Only one goroutine at a time works
@@ -42,16 +45,13 @@ type hostState struct {
 	noRollback bool // The host has failed because of an earlier interruption, which a rollback would not mend.
 
 	// These are only used by a plan.
-	memory       *memory // what the plan has found out about the host
-	unresponsive unresponsiveServers
-	pending      map[string]string // by path: the earlier step that would write the file
-	pendingOther bool              // An earlier step would change something other than files.
-	pendingAny   string            // the earlier step that may change anything, including files
-	regularFiles []plannedFile     // These were planned since the last step that may change any file.
+	forecast *forecast.Host // It has what the steps so far would have changed on the host.
+	memory   *recall.Memory // It has what the plan has read from the host.
+	silent   recall.SilentServers
 }
 
-func newHostState(name string) *hostState {
-	return &hostState{name: name, results: map[string]*stepResult{}}
+func (x *execution) newHostState(name string) *hostState {
+	return &hostState{name: name, results: map[string]*stepResult{}, forecast: x.forecast.NewHost(name), memory: &recall.Memory{}}
 }
 
 // appliedStep is a step whose Apply was called, by this run or by earlier attempts.

@@ -243,7 +243,7 @@ func (x *execution) hostsToLock(ctx context.Context) []*hostState {
 	}
 	for _, name := range x.plan.past.finished {
 		if x.hosts[name] == nil {
-			h := newHostState(name)
+			h := x.newHostState(name)
 			x.dial(ctx, h)
 			x.finished = append(x.finished, h)
 			hosts = append(hosts, h)

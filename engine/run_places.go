@@ -49,15 +49,6 @@ func (c *placeChange) add(host string, spec Spec, changes []Change) {
 	}
 }
 
-func appendNew(list []string, items ...string) []string {
-	for _, item := range items {
-		if !slices.Contains(list, item) {
-			list = append(list, item)
-		}
-	}
-	return list
-}
-
 // placesState is what the places of a run have to know of each other. execution.mu guards it.
 type placesState struct {
 	postponed string // Why the whole run was postponed, or "". From then on, only the steps in finally run.
@@ -144,6 +135,34 @@ func (x *execution) changeAt(host, id string) placeChange {
 		}
 	}
 	return c
+}
+
+// lookAhead returns what the steps that an opener watches would change on its host. A step that changes the host
+// counts as doing so if it cannot be checked: the steps of the site must rather run once too often.
+func (s *stepRun) lookAhead(ctx context.Context) (ahead placeChange) {
+	f := s.newForesight(s.laterSteps())
+	defer f.forget()
+	for _, later := range f.later {
+		counts := s.watches(later.step, s.h.name)
+		if !counts && !later.step.spec.Postpones { // The steps behind a closed gate find that they do not run.
+			continue
+		}
+		isUndecided := f.check(ctx, later) != nil && later.bound().effect == Changes
+		if changes := f.result(later).changes; counts && (isUndecided || len(changes) > 0) {
+			ahead.add(s.h.name, later.step.spec, changes)
+		}
+	}
+	return ahead
+}
+
+// watches reports whether the changes of a step on a host count for the place that this step opens.
+func (s *stepRun) watches(step *PlannedStep, host string) bool {
+	place, bound := s.step.placed, step.bound(host)
+	if !place.watched[step.documentID] || bound == nil || step.On != "" {
+		return false
+	}
+	isForRun := place.place == lookAhead || isForWholeRun(place.place)
+	return bound.effect == Changes || bound.effect == Prepares && isForRun
 }
 
 // changesAhead joins what all hosts have found by looking ahead. It is empty on a host that does not change.
@@ -237,7 +256,7 @@ func (s *stepRun) changesMade(hosts []string) placeChange {
 			for _, step := range stepsOn(host, s.plan.Plays[i].Steps) {
 				r := s.ownResult(host, step.ID)
 				hasChanged := r.status == StatusChanged && !r.reverted || r.status == StatusPlanned
-				if hasChanged && s.step.placed.counts(step, host) {
+				if hasChanged && s.watches(step, host) {
 					c.add(host, step.spec, s.changesOf(host, step.ID))
 				}
 				c.Backup = cmp.Or(c.Backup, s.backupBy(host, step))

@@ -15,7 +15,7 @@ const defaultForks = 10
 // plays runs the plays in order.
 func (x *execution) plays(ctx context.Context) {
 	for i := range x.plan.Plays {
-		if !x.checkAllRestarts(ctx, x.plan.Plays[i:]) {
+		if !x.checkBeforeChanges(ctx, x.plan.Plays[i:]) {
 			return
 		}
 		if p := &x.plan.Plays[i]; !p.runsLast && !x.play(ctx, p) {

@@ -15,7 +15,7 @@ import (
 	"certbook/schema/display"
 )
 
-// This file decides whether a step runs, and records how it has ended. run_step_apply.go runs its action.
+// This file decides whether a step runs, and records how it has ended. run_loop.go runs its action.
 
 // stepRun is one step on one host.
 type stepRun struct {
@@ -229,7 +229,6 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 		s.h.due = res.Due
 	}
 	e.Printed = strings.TrimRight(strings.ReplaceAll(descriptionOf(s.action).Printed, "\r\n", "\n"), "\n")
-	s.recordUnknownFiles(status, e.Changes)
 	report := s.newReport(status, e, res)
 	s.h.reports = append(s.h.reports, report)
 
@@ -301,4 +300,16 @@ func (s *stepRun) addOutputs(e *Event, res Result) {
 		maps.DeleteFunc(e.Outputs, func(name string, _ any) bool { return !s.plan.outputs[name] })
 	}
 	logUnknownOutputs(e.Outputs, res.Unknown)
+}
+
+// withNew returns a list with those texts that it does not have yet. It does not change the list.
+func withNew(list, texts []string) []string { return appendNew(slices.Clip(list), texts...) }
+
+func appendNew(list []string, items ...string) []string {
+	for _, item := range items {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
+		}
+	}
+	return list
 }

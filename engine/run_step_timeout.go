@@ -1,8 +1,12 @@
 package engine
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"reflect"
 	"strconv"
+	"strings"
 	"time"
 
 	"certbook/schema"
@@ -39,3 +43,33 @@ func longestWait(action Action, written schema.Arguments) time.Duration {
 	}
 	return time.Duration(min(sum, float64(longestTimeout)))
 }
+
+// withTimeout returns the context for one try of the step.
+func (s *stepRun) withTimeout(ctx context.Context, action Action) (context.Context, context.CancelFunc) {
+	if timeout := s.timeout(action); timeout > 0 {
+		return context.WithTimeout(ctx, timeout)
+	}
+	return ctx, func() {}
+}
+
+// explainTimeout adds to the error of a try that its context has reached the timeout, if it has.
+func (s *stepRun) explainTimeout(ctx context.Context, action Action, err error) error {
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return &timeoutError{s.timeout(action), err}
+	}
+	return err
+}
+
+// timeoutError is the error of a step that has reached its timeout.
+type timeoutError struct {
+	after time.Duration
+	err   error
+}
+
+func (e *timeoutError) Error() string {
+	text := fmt.Sprintf("timed out after %s: %v", e.after, e.err)
+	jargon := ": " + context.DeadlineExceeded.Error()
+	return strings.TrimSuffix(strings.Replace(text, jargon+";", ";", 1), jargon)
+}
+
+func (e *timeoutError) Unwrap() error { return e.err }

@@ -32,7 +32,10 @@ func (a *restartAction) MayRestart() []string {
 
 func (a *restartAction) Follow() {}
 
-func (a *restartAction) MayNotStart(context.Context, engine.Probe) bool { return true }
+func (a *restartAction) MayNotStart(ctx context.Context, p engine.Probe) bool {
+	_, err := p.Query(ctx, engine.Command{Argv: []string{"get", "quick-look"}})
+	return err == nil
+}
 
 func (a *restartAction) CheckStart(
 	ctx context.Context, p engine.Probe, _ []engine.Change,

@@ -1,0 +1,149 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"certbook/engine/language"
+)
+
+// runWithRetries tries the step until it succeeds or has no retries left.
+func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action Action) {
+	retry := s.step.Retry
+	maxDelay := float64(max(retry.MaxDelay, retry.Delay))
+	delay := float64(retry.Delay)
+	for s.attempt = 1; ; s.attempt++ {
+		s.action = action
+		applied, res, err := s.watchedTry(ctx, action)
+		if err == nil && bound.until != nil {
+			err = s.source().checkUntil(bound.until, applied && !res.Unchanged, res)
+			if err != nil {
+				action = s.actionForNextTry(action)
+			}
+		}
+		if err == nil {
+			s.succeed(ctx, applied, res)
+			return
+		}
+		if s.isUnanswered(ctx, err) {
+			s.end(StatusFailed, Event{Kind: StepFailed, Error: "not answered", Attempt: s.attempt, CutOff: true, Waits: true}, Result{})
+			return
+		}
+		mayRetry := s.attempt < retry.Attempts && ctx.Err() == nil && !s.halted(ctx)
+		if !mayRetry || isPermanent(err) || !s.waitForRetry(ctx, delay, err) {
+			s.h.aborted = ctx.Err() != nil
+			s.fail(ctx, err, res)
+			return
+		}
+		s.forgetAllHosts() // The next try hopes that something has changed.
+		delay = min(delay*retry.Backoff, maxDelay)
+	}
+}
+
+// isPermanent reports whether an action says of its error that waiting does not help.
+func isPermanent(err error) bool {
+	var failure interface{ Permanent() bool }
+	return errors.As(err, &failure) && failure.Permanent()
+}
+
+// actionForNextTry returns the action to try again after until was false. A command remembers that it has
+// run, so it takes a new one to get a new result.
+func (s *stepRun) actionForNextTry(action Action) Action {
+	if !s.step.isCommand() {
+		return action
+	}
+	if next, err := s.newAction(); err == nil {
+		return next
+	}
+	return action
+}
+
+// waitForRetry logs that a try has failed, and waits for delay nanoseconds, less the jitter. It reports
+// whether the run still goes on after that.
+func (s *stepRun) waitForRetry(ctx context.Context, delay float64, failure error) bool {
+	retry := s.step.Retry
+	wait := time.Duration(delay)
+	if retry.Jitter > 0 {
+		wait -= time.Duration(delay * retry.Jitter * s.Rand())
+	}
+	s.event(Event{
+		Kind:    StepRetry,
+		Attempt: s.attempt,
+		Error:   failure.Error(),
+		CutOff:  s.cutOff(ctx, failure),
+		Until:   s.Now().Add(wait).UTC(),
+		Message: fmt.Sprintf("attempt %d of %d failed, next in %s", s.attempt, retry.Attempts, wait.Round(time.Millisecond)),
+	})
+	return s.sleepUnlessStopped(ctx, wait) == nil && !s.halted(ctx)
+}
+
+// sleepUnlessStopped is Runner.Sleep, but also returns early when Runner.Stop is closed.
+func (s *stepRun) sleepUnlessStopped(ctx context.Context, wait time.Duration) error {
+	sleeping, cancel := context.WithCancel(ctx)
+	watcherDone := make(chan struct{})
+	go func() {
+		defer close(watcherDone)
+		select {
+		case <-s.Stop:
+			cancel()
+		case <-sleeping.Done():
+		}
+	}()
+	err := s.Sleep(sleeping, wait)
+	cancel()
+	<-watcherDone
+	return err
+}
+
+// checkUntil returns an error unless the expression until is true for the result of the latest try.
+func (s *stepRun) checkUntil(until *language.Expression, changed bool, res Result) error {
+	result := &stepResult{status: StatusOK, outputs: res.Outputs, unknown: res.Unknown, noticed: res.Noticed}
+	if changed {
+		result.status = StatusChanged
+	}
+	env := s.values(until)
+	steps := maps.Clone(env["steps"].(map[string]any))
+	steps[s.step.documentID] = stepValues(s.step.spec, result)
+	env["steps"] = steps
+	holds, err := until.EvalBool(env)
+	if err == nil && !holds {
+		err = fmt.Errorf("until %q is false", until.Text)
+	}
+	return err
+}
+
+// succeed ends a step whose last Check has found nothing left to change.
+func (s *stepRun) succeed(ctx context.Context, applied bool, res Result) {
+	// After a retry, nobody knows whether one of the failed tries has changed something.
+	appliedInVain := applied && s.attempt == 1
+	status, e := StatusOK, Event{Kind: StepOK, Done: res.Done, Attempt: s.attempt, Void: appliedInVain}
+	if applied && !res.Unchanged {
+		removed, warnings := s.removeOldRuns(ctx)
+		res.Warnings = slices.Concat(res.Warnings, warnings)
+		status, e = StatusChanged, Event{Kind: StepChanged, Done: res.Done, Removed: removed, Attempt: s.attempt}
+	}
+	if err := s.doubtAboutProblems(ctx, res); err != nil {
+		s.h.aborted = ctx.Err() != nil
+		s.fail(ctx, err, Result{})
+		return
+	}
+	s.end(status, e, s.withDueWork(ctx, res))
+}
+
+// doubtAboutProblems returns an error if a step reports problems, and the run has lost its host or was cancelled. An
+// action that puts up with errors cannot tell those from a problem on the host, so it may not have done its work.
+func (s *stepRun) doubtAboutProblems(ctx context.Context, res Result) error {
+	if len(res.Findings)+len(res.Warnings) == 0 {
+		return nil
+	}
+	machine := s.machine()
+	if machine.lock != nil { // The lock ends with the connection.
+		return s.stillLocked(ctx, machine, machine.lock.Check)
+	}
+	_, err := machine.conn.Now(ctx)
+	return err
+}
