@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path"
 	"strings"
+
+	"certbook/engine/internal/secret"
 )
 
 // Directories on a host for Certbook's own files, each with one subdirectory per run.
@@ -23,7 +25,7 @@ type Workspace struct {
 
 	replaced, scratch, parked string // see At
 
-	secrets *secrets // of the run; nil outside of one
+	secrets *secret.Set // of the run; nil outside of one
 }
 
 // Replaced returns the directory for the old versions of files that the step replaces

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine/internal/places"
+	"certbook/engine/internal/secret"
 	"certbook/engine/language"
 	"certbook/schema"
 
@@ -17,7 +19,7 @@ import (
 // Compiling finds every mistake that can be found without a host, so that none stops a run halfway. It works in
 // this order:
 //
-//  1. The overlays are applied, and their places become ordinary steps (compile_places.go).
+//  1. The overlays are applied, and their places become ordinary steps (package places).
 //  2. The variables of every host are evaluated (compile_variables.go).
 //  3. Each play gets its hosts and batches (compile_plays.go).
 //  4. Each step is bound to each host of its play (compile_steps.go). To bind a step means to compile its
@@ -68,8 +70,8 @@ func (c Compiler) Compile() (*Plan, error) {
 			return nil, err
 		}
 	}
-	missing := missingPlaces(playbook)
-	playbook, placed, err := expandPlaces(playbook, c.Registry)
+	missing := places.Missing(playbook)
+	playbook, placed, err := places.Expand(playbook, c.Registry.actionAtPlace)
 	if err != nil {
 		return nil, err
 	}
@@ -104,10 +106,10 @@ func (c Compiler) Compile() (*Plan, error) {
 // builder is the state of one compilation.
 type builder struct {
 	Compiler
-	playbook *schema.Playbook       // Compiler.Playbook with the overlays applied and the places expanded
-	allSteps []schema.Step          // the steps of all its plays
-	placed   map[string]*placedStep // by ID: the steps at places, and those that open the places
-	specs    map[string]Spec        // by step ID; a step whose action is unknown is missing
+	playbook *schema.Playbook        // Compiler.Playbook with the overlays applied and the places expanded
+	allSteps []schema.Step           // the steps of all its plays
+	placed   map[string]*places.Step // by ID: the steps at places, and those that open the places
+	specs    map[string]Spec         // by step ID; a step whose action is unknown is missing
 
 	plan   *Plan
 	errs   schema.Diagnostics
@@ -145,7 +147,7 @@ type builder struct {
 	memo        *memo
 }
 
-func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*placedStep) *builder {
+func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*places.Step) *builder {
 	readOutsidePlays := map[string]bool{overrulingVariable: true}
 	b := &builder{
 		Compiler: c,
@@ -159,7 +161,7 @@ func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*placed
 			Documents: c.documentHashes(playbook),
 			registry:  c.Registry,
 			loops:     map[string]*PlannedStep{},
-			secrets:   &secrets{},
+			secrets:   &secret.Set{},
 			outputs:   map[string]bool{},
 		},
 		budget:          language.NewBudget(),
@@ -233,7 +235,7 @@ func (c Compiler) documents(playbook *schema.Playbook) []*schema.Source {
 func (b *builder) loadSpecs() map[string]Spec {
 	specs := map[string]Spec{}
 	for _, step := range b.allSteps {
-		if b.placed[step.ID.Value].opens() {
+		if b.placed[step.ID.Value].Opens() {
 			specs[step.ID.Value] = openerSpec()
 			continue
 		}
@@ -324,6 +326,6 @@ func (b *builder) addVariableOrigins(problem *schema.Diagnostic) {
 
 // maskSecrets removes secrets from an error, because errors quote values from the documents.
 func (b *builder) maskSecrets(problem *schema.Diagnostic) {
-	problem.Message, _ = b.plan.secrets.mask(problem.Message)
-	problem.Hint, _ = b.plan.secrets.mask(problem.Hint)
+	problem.Message, _ = b.plan.secrets.Mask(problem.Message)
+	problem.Hint, _ = b.plan.secrets.Mask(problem.Hint)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine/internal/secret"
 	"certbook/engine/language"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -170,7 +171,7 @@ func (ev *argumentEvaluator) evaluate(code string, at language.Places) (value an
 		return nil, false
 	}
 	if e.Secret != "" {
-		ev.plan.secrets.add(value)
+		ev.plan.secrets.Add(value)
 	}
 	// Other hosts can share the step if they get the same value. A text that reads the host usually differs on
 	// each host, so comparing it would be a waste of time.
@@ -228,9 +229,9 @@ func secretArguments(spec Spec) map[string]bool {
 }
 
 // secretMisuse explains why an argument must not hold a secret, and what to do instead.
-func secretMisuse(argument, secret, action string, allowed map[string]bool) string {
+func secretMisuse(argument, what, action string, allowed map[string]bool) string {
 	text := fmt.Sprintf("%s: %s is secret, but this argument would show it to other users of the host, on the terminal or in the log",
-		argument, secret)
+		argument, what)
 	if len(allowed) == 0 {
 		return text + display.Message("; no argument of %s may hold a secret; write it to a file on the host with a write-file step", action)
 	}
@@ -243,7 +244,7 @@ type errorExplainer func(*language.Expression, error) error
 
 // action returns the step's action for a host during a run. env has what its expressions read. The secrets in
 // its arguments are added to known, so that events lose them.
-func (s *PlannedStep) action(run, host string, env map[string]any, known *secrets, explain errorExplainer) (Action, error) {
+func (s *PlannedStep) action(run, host string, env map[string]any, known *secret.Set, explain errorExplainer) (Action, error) {
 	bound := s.bound(host)
 	secretArgs := secretArguments(s.spec)
 	keepAsWritten := func(value schema.Value) *yaml.Node { return value.Node }
@@ -258,8 +259,8 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 			mayLeak := !e.Static() && !secretArgs[name]
 			switch {
 			case e.Secret != "":
-				known.add(value)
-			case err == nil && mayLeak && known.contains(value):
+				known.Add(value)
+			case err == nil && mayLeak && known.Contains(value):
 				err = fmt.Errorf("arguments: %s", secretMisuse(name, fmt.Sprintf("the value of %q", code), s.Action, secretArgs))
 			}
 			if err != nil && firstErr == nil {

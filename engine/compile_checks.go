@@ -261,3 +261,17 @@ func (b *builder) warnOfMisleadingTexts() {
 		b.warn(text)
 	}
 }
+
+// warnOfMissingPlaces warns that some steps of overlays do not run. It is silent for a playbook that changes
+// nothing, because that needs no drain or maintenance window.
+func (b *builder) warnOfMissingPlaces(missing []*schema.Diagnostic) {
+	changesHosts := func(play PlannedPlay) bool {
+		return slices.ContainsFunc(play.Steps, func(step PlannedStep) bool { return step.changesSomeHost() })
+	}
+	if len(missing) == 0 || !slices.ContainsFunc(b.plan.Plays, changesHosts) {
+		return
+	}
+	for _, note := range missing {
+		b.warn(note.Line())
+	}
+}

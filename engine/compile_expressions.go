@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine/internal/places"
 	"certbook/engine/language"
 	"certbook/schema"
 
@@ -34,8 +35,8 @@ func (b *builder) scope(host PlannedHost) language.Scope {
 	}
 	scope.Host = host.Name
 	if placed := b.placed[b.stepID]; placed != nil {
-		scope.Place = placed.opener
-		scope.PlacedIDs = placed.ids
+		scope.Place = placed.Opener
+		scope.PlacedIDs = placed.IDs
 	}
 	return scope
 }
@@ -186,7 +187,7 @@ func (b *builder) compileExpression(code string, at language.Places, scope langu
 	e := language.Compile(code, at, scope, &b.errs, options...)
 	b.recordUsage(e, usage)
 	if e != nil {
-		if own, isAtPlace := strings.CutPrefix(code, whenActive+" && "); isAtPlace { // Messages leave out what the place has added.
+		if own, isAtPlace := strings.CutPrefix(code, places.WhenActive+" && "); isAtPlace { // Messages leave out what the place has added.
 			e.Text, e.Pos = own, at(len(code)-len(own))
 		}
 		b.expressions[key] = e

@@ -81,7 +81,7 @@ func (p *Plan) markLookups() {
 	isOnlyForGates := map[string]bool{} // by the ID of each step that a later one reads
 	for _, step := range slices.Backward(slices.Collect(p.allSteps)) {
 		isHarmless := !step.changesSomeHost() && step.spec.Effect != Prepares
-		step.isLookup = isOnlyForGates[step.documentID] && isHarmless && !isShipped(step.pos) && !step.placed.opens()
+		step.isLookup = isOnlyForGates[step.documentID] && isHarmless && !isShipped(step.pos) && !step.placed.Opens()
 		for _, id := range step.stepsRead() {
 			soFar, isRead := isOnlyForGates[id]
 			isOnlyForGates[id] = (soFar || !isRead) && (step.guarding != notAGate || step.isLookup)

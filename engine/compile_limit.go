@@ -148,7 +148,7 @@ func (b *builder) bindToExcludedHosts(play *PlannedPlay, step *PlannedStep) {
 
 // writtenStep returns a step as the documents define it.
 func (b *builder) writtenStep(id string) schema.Step {
-	return b.allSteps[slices.IndexFunc(b.allSteps, hasID(id))]
+	return b.allSteps[slices.IndexFunc(b.allSteps, func(step schema.Step) bool { return step.ID.Value == id })]
 }
 
 // excludedHosts returns the hosts that the run reads although --limit excludes them.

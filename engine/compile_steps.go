@@ -243,3 +243,18 @@ func (b *builder) canShare(shared sharedStep, host PlannedHost) bool {
 	}
 	return true
 }
+
+// linkToPlace tells a step of the plan whether it is at a place, or opens one.
+func (b *builder) linkToPlace(step *PlannedStep) {
+	step.placed = b.placed[step.ID]
+	if step.placed != nil {
+		step.written.When = step.placed.When
+	}
+	if !step.placed.Opens() {
+		return
+	}
+	step.own = newOpener
+	for _, output := range []string{"changing", "emergency", "node", "kubeadm", "stage", "down"} {
+		b.plan.outputs[output] = true // Later openers read these, so the log must have them for a resumed run.
+	}
+}

@@ -119,7 +119,7 @@ func (b *builder) hostsWithVariables(playVars map[string]schema.Value) map[strin
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.secretVars)) {
 		for _, host := range hosts {
-			b.plan.secrets.add(host.Vars[name])
+			b.plan.secrets.Add(host.Vars[name])
 		}
 	}
 	return hosts

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"certbook/engine/internal/places"
+	"certbook/engine/internal/secret"
 	"certbook/engine/language"
 	"certbook/schema"
 
@@ -52,7 +54,7 @@ type Plan struct {
 	groups   map[string]any  // the value of "groups" in expressions
 	registry Registry
 	loops    map[string]*PlannedStep // the steps with each, by their ids
-	secrets  *secrets
+	secrets  *secret.Set
 	outputs  map[string]bool // names that expressions select, including outputs of steps
 	past     earlierAttempts
 
@@ -169,7 +171,7 @@ type PlannedStep struct {
 	documentID string // the ID by which expressions know the step; ID also names the item
 	workspace  string // the name of its directories on the host
 
-	placed   *placedStep           // nil unless it is at a place, or opens one
+	placed   *places.Step          // nil unless it is at a place, or opens one
 	original *originalStep         // in a rollback: the step of the operation that it stands for
 	own      func(*stepRun) Action // returns the action of a step that no document has
 }

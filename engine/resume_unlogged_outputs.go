@@ -114,7 +114,7 @@ func (s *stepRun) digest(run string, res Result) string {
 	outputs := publicOutputs(Result{Outputs: res.Outputs, Public: true})
 	var text strings.Builder
 	for _, name := range names {
-		masked, _ := s.secrets.mask(fmt.Sprint(outputs[name]))
+		masked, _ := s.secrets.Mask(fmt.Sprint(outputs[name]))
 		text.WriteString(masked + "\x00")
 	}
 	salt := []byte(run + "/" + s.h.name + "/" + s.step.ID)

@@ -167,10 +167,8 @@ func (b *undoBuilder) addOwedFinally(play *PlannedPlay, host string) {
 
 // adoptSecrets makes the rollback treat the secrets of the operation as its own.
 func (b *undoBuilder) adoptSecrets(original *Plan) {
-	b.plan.secrets = b.plan.secrets.clone()
-	for _, value := range original.secrets.values {
-		b.plan.secrets.add(value)
-	}
+	b.plan.secrets = b.plan.secrets.Clone()
+	b.plan.secrets.AddAll(original.secrets)
 	b.plan.Hosts = maps.Clone(b.plan.Hosts)
 	for name, h := range b.plan.Hosts {
 		h.GetsSecret = h.GetsSecret || original.Hosts[name].GetsSecret
@@ -282,7 +280,7 @@ func (b *undoBuilder) how(a Applied, original originalStep) (Rollback, error) {
 	s := &stepRun{execution: b.original, play: original.play, step: original.step, h: b.original.hosts[a.Host]}
 	action, err := s.earlierAction(a.Attempts)
 	if err != nil {
-		return NotReverted, b.original.secrets.error(err)
+		return NotReverted, b.original.secrets.CleanError(err)
 	}
 	if _, follows := action.(Follower); follows { // If it has also replaced files, the rollback restores these first.
 		return Reapplied, nil

@@ -13,6 +13,7 @@ import (
 
 	"certbook/engine/internal/forecast"
 	"certbook/engine/internal/recall"
+	"certbook/engine/internal/secret"
 )
 
 // Runner runs plans. It has no access to the outside except through its fields.
@@ -128,7 +129,7 @@ func (r *Runner) withDefaults() *Runner {
 type execution struct {
 	*Runner
 	plan    *Plan
-	secrets *secrets        // those of the plan, and values that expressions derive from them during the run
+	secrets *secret.Set     // those of the plan, and values that expressions derive from them during the run
 	actions Registry        // of the plan, and of earlier attempts
 	specs   map[string]Spec // by step
 	gates   []plannedGate
@@ -171,7 +172,7 @@ func newExecution(r *Runner, plan *Plan) *execution {
 		remembered:  map[string]*recall.Memory{},
 		Runner:      r,
 		plan:        plan,
-		secrets:     plan.secrets.clone(),
+		secrets:     plan.secrets.Clone(),
 		specs:       plan.specs(),
 		gates:       plan.plannedGates(),
 		outputReads: sync.OnceValue(plan.readOutputs),
@@ -237,7 +238,7 @@ func (x *execution) emit(e Event) {
 	if x.logErr != nil {
 		return
 	}
-	e = x.secrets.event(e)
+	e = eventWithout(x.secrets, e)
 	e.Time = x.Now().UTC()
 	if err := x.Emit(e); err != nil {
 		x.logErr = fmt.Errorf("event log: %w", err)

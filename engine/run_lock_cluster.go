@@ -129,3 +129,100 @@ func (x *execution) releaseRunLocks(ctx context.Context) {
 		cancel()
 	}
 }
+
+// The Lease that locks a cluster expires unless it is renewed. It must not depend on the control-plane node that took
+// it, so the run renews it through any of them. If it expires all the same, the run warns, and takes it again before
+// it turns to the next hosts.
+//
+// If another run has taken the Lease by then, this run stops. If still no API server answers, it continues, as it would
+// at its start. The next hosts may be those on which it has to start the API servers, and the locks on the hosts still
+// keep other runs away from them.
+
+// expiringLocker is a RunLocker whose lock expires, and can be renewed and released through any control-plane node.
+type expiringLocker interface {
+	// ExtendedBy returns how long the lock lasts from the latest call of Acquire or Renew. If that call could not
+	// reach the lock, it returns the reason.
+	ExtendedBy() (time.Duration, error)
+}
+
+// renewTimeout is the time limit for renewing a lock through one host.
+const renewTimeout = 30 * time.Second
+
+// otherControlPlaneNodes returns the connections to the control-plane nodes of the run, except the step's own.
+func (s *stepRun) otherControlPlaneNodes() (nodes []Host) {
+	for _, name := range s.plan.HostNames() {
+		isControlPlane := slices.Contains(s.plan.Hosts[name].Groups, "masters")
+		if h := s.hosts[name]; isControlPlane && h != s.h && h.conn != nil {
+			nodes = append(nodes, h.conn)
+		}
+	}
+	return nodes
+}
+
+// renewThroughAnyHost tries one host after the other. It only returns an error if the lock belongs to somebody else.
+func (k *heldRunLock) renewThroughAnyHost(ctx context.Context, lock expiringLocker) error {
+	var firstFailure error
+	for i, host := range k.hosts {
+		started := k.s.Now()
+		limited, cancel := context.WithTimeout(ctx, renewTimeout)
+		err := k.Renew(limited, host)
+		cancel()
+		if err != nil {
+			return err
+		}
+		lasts, err := lock.ExtendedBy() // Renew has no error for a lock that it could not reach.
+		if err == nil {
+			k.warnIfExpired(cmp.Or(firstFailure, k.whyNotRenewed)) // This renewal may have come too late.
+			k.noteRenewal(started.Add(lasts))
+			k.hosts[0], k.hosts[i] = host, k.hosts[0] // The next renewal begins with the host that has worked.
+			return nil
+		}
+		firstFailure = cmp.Or(firstFailure, err)
+	}
+	if ctx.Err() == nil {
+		k.whyNotRenewed = firstFailure
+	}
+	k.warnIfExpired(k.whyNotRenewed)
+	return nil
+}
+
+// noteRenewal records until when the lock now lasts.
+func (k *heldRunLock) noteRenewal(until time.Time) {
+	until = until.Round(0) // This drops the monotonic clock, which stands still while a laptop sleeps.
+	k.expires.Store(&until)
+	k.whyNotRenewed = nil
+	k.hasWarned = false
+}
+
+// hasExpired reports whether the lock has not been renewed in time.
+func (k *heldRunLock) hasExpired() bool {
+	expires := k.expires.Load()
+	return expires != nil && !k.s.Now().Before(*expires)
+}
+
+// warnIfExpired warns once for each time that the lock expires. cause is nil if no renewal has failed.
+func (k *heldRunLock) warnIfExpired(cause error) {
+	if k.hasWarned || !k.hasExpired() {
+		return
+	}
+	k.hasWarned = true
+	reason := display.Message("this run was paused")
+	if cause != nil {
+		reason = cause.Error()
+	}
+	warning := display.Message("the cluster's lock expired at %s UTC, so another run could have started on other hosts of the cluster; it was not renewed in time: %s",
+		k.expires.Load().UTC().Format(time.TimeOnly), reason)
+	k.s.event(Event{Kind: LockLost, Error: reason, Warnings: []string{warning}})
+}
+
+// regainRunLocks takes the locks that have expired again. If another run has one of them by now, this run is halted.
+func (x *execution) regainRunLocks(ctx context.Context) {
+	x.mu.Lock()
+	locks := slices.Clone(x.runLocks)
+	x.mu.Unlock()
+	for _, k := range locks {
+		if k.hasExpired() {
+			k.renew(ctx)
+		}
+	}
+}

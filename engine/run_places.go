@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine/internal/places"
 	"certbook/engine/internal/resume"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -89,8 +90,8 @@ func (o *opener) Check(ctx context.Context, _ Probe) (Result, error) {
 	if o.err != nil {
 		return Result{}, o.err
 	}
-	switch o.run.step.placed.place {
-	case lookAhead:
+	switch o.run.step.placed.Place {
+	case places.LookAhead:
 		return Result{Outputs: o.run.lookAhead(ctx)}, ctx.Err()
 	case schema.BeforeRun:
 		return o.before(o.run.changesAhead()), nil
@@ -108,10 +109,10 @@ func (o *opener) before(c placeChange) Result {
 	c.Playbook = s.plan.Name
 	c.Node, c.Kubeadm, c.Stage, c.Down = o.Node, o.Kubeadm, o.Stage, o.Down
 	isRollback := s.undoes != ""
-	c.Emergency = o.Emergency || isRollback || s.changeAt(s.h.name, s.step.placed.beforeRun).Emergency
+	c.Emergency = o.Emergency || isRollback || s.changeAt(s.h.name, s.step.placed.BeforeRun).Emergency
 	c.Active = c.Changing && !c.Emergency
 	res := Result{Outputs: c}
-	if skipped := s.step.placed.holdingUp; c.Changing && c.Emergency && len(skipped) > 0 {
+	if skipped := s.step.placed.HoldingUp; c.Changing && c.Emergency && len(skipped) > 0 {
 		res.Warnings = []string{display.Message("nothing may hold up a recovery or a rollback, so these steps of your overlays are skipped: %s",
 			strings.Join(skipped, ", "))}
 	}
@@ -158,21 +159,21 @@ func (s *stepRun) lookAhead(ctx context.Context) (ahead placeChange) {
 // watches reports whether the changes of a step on a host count for the place that this step opens.
 func (s *stepRun) watches(step *PlannedStep, host string) bool {
 	place, bound := s.step.placed, step.bound(host)
-	if !place.watched[step.documentID] || bound == nil || step.On != "" {
+	if !place.Watched[step.documentID] || bound == nil || step.On != "" {
 		return false
 	}
-	isForRun := place.place == lookAhead || isForWholeRun(place.place)
+	isForRun := place.Place == places.LookAhead || places.IsForWholeRun(place.Place)
 	return bound.effect == Changes || bound.effect == Prepares && isForRun
 }
 
 // changesAhead joins what all hosts have found by looking ahead. It is empty on a host that does not change.
 func (s *stepRun) changesAhead() placeChange {
-	all := placeChange{Changing: s.changeAt(s.h.name, s.step.placed.earlier).Changing}
+	all := placeChange{Changing: s.changeAt(s.h.name, s.step.placed.Earlier).Changing}
 	if !all.Changing {
 		return all
 	}
 	for _, host := range s.play.Hosts() {
-		if c := s.changeAt(host, s.step.placed.earlier); c.Changing {
+		if c := s.changeAt(host, s.step.placed.Earlier); c.Changing {
 			all.Hosts = append(all.Hosts, host)
 			all.Certificates = appendNew(all.Certificates, c.Certificates...)
 			all.Files = appendNew(all.Files, c.Files...)
@@ -185,12 +186,12 @@ func (s *stepRun) changesAhead() placeChange {
 // afterHost returns the output of after_host and always_after_host.
 func (s *stepRun) afterHost() placeChange {
 	c := s.changesMade([]string{s.h.name})
-	c.Changing = c.Changing || s.changeAt(s.h.name, s.step.placed.earlier).Changing
+	c.Changing = c.Changing || s.changeAt(s.h.name, s.step.placed.Earlier).Changing
 	if c.Changing { // The host is named even if its changes have failed, or were rolled back.
 		c.Hosts = []string{s.h.name}
 	}
 	c.Active = c.Changing && !s.postponedUntouched([]PlannedPlay{*s.play}, []string{s.h.name})
-	if s.step.placed.place == schema.AlwaysAfterHost {
+	if s.step.placed.Place == schema.AlwaysAfterHost {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		c.Failed = slices.ContainsFunc(stepsOn(s.h.name, s.play.Steps), func(step *PlannedStep) bool {
@@ -210,7 +211,7 @@ func (x *execution) tellHooksOfFailure(p *PlannedPlay, h *hostState) {
 		return
 	}
 	for _, step := range stepsOn(h.name, p.Finally) {
-		if !step.placed.opens() {
+		if !step.placed.Opens() {
 			continue
 		}
 		if c := x.changeAt(h.name, step.ID); c.Active {
@@ -234,7 +235,7 @@ func (s *stepRun) afterRun() placeChange {
 	c := s.changesMade(hosts)
 	for _, play := range s.plan.Plays {
 		for _, step := range play.Steps {
-			if step.placed.opens() {
+			if step.placed.Opens() {
 				c.Changing = c.Changing || slices.ContainsFunc(hosts, func(host string) bool { return s.changeAt(host, step.ID).Changing })
 			}
 		}
@@ -246,7 +247,7 @@ func (s *stepRun) afterRun() placeChange {
 
 // changesMade returns what the watched steps have changed on some hosts, in all attempts, and what is still in place.
 func (s *stepRun) changesMade(hosts []string) placeChange {
-	before := s.changeAt(s.h.name, s.step.placed.earlier)
+	before := s.changeAt(s.h.name, s.step.placed.Earlier)
 	c := placeChange{Playbook: s.plan.Name, Emergency: before.Emergency}
 	c.Node, c.Kubeadm, c.Stage, c.Down = before.Node, before.Kubeadm, before.Stage, before.Down
 	s.mu.Lock()
@@ -359,7 +360,7 @@ func (x *execution) ownWork(h *hostState) []*StepReport {
 	belongsToRun := map[string]bool{}
 	for step := range x.plan.allSteps {
 		if step.placed != nil {
-			belongsToRun[step.ID] = isForWholeRun(step.placed.place)
+			belongsToRun[step.ID] = places.IsForWholeRun(step.placed.Place)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(h.reports), func(r *StepReport) bool { return belongsToRun[r.ID] && r.Effect != Changes })
@@ -373,8 +374,8 @@ func (s *stepRun) cleanupSteps() []string {
 	}
 	var ids []string
 	for _, step := range stepsOn(s.h.name, s.play.Finally) {
-		isAtPlace := step.placed != nil && step.placed.place == schema.AlwaysAfterHost
-		if isAtPlace && !step.placed.opens() && step.Off == "" {
+		isAtPlace := step.placed != nil && step.placed.Place == schema.AlwaysAfterHost
+		if isAtPlace && !step.placed.Opens() && step.Off == "" {
 			ids = append(ids, step.ID)
 		}
 	}

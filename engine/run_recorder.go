@@ -41,7 +41,7 @@ func (r *recorder) RunView() runView { return stepView{s: r.s} }
 // command runs a command with the run's secrets masked in its output, and logs it.
 func (r *recorder) command(c Command, run func(Command) (Output, error)) (Output, error) {
 	started := r.s.Now()
-	c.Mask = slices.Concat(c.Mask, r.s.secrets.masks())
+	c.Mask = slices.Concat(c.Mask, r.s.secrets.Masks())
 	out, err := run(c)
 	e := Event{Kind: CommandRun, Argv: c.Line(), Code: out.Code, Attempt: r.s.attempt, Millis: r.s.Now().Sub(started).Milliseconds()}
 	if err = maskError(err, c.Mask); err != nil {

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/go-multierror"
-
 	"certbook/schema/advice"
 	"certbook/schema/display"
+
+	"github.com/hashicorp/go-multierror"
 )
 
 // Report is how a run ended, together with the runs that it resumed.
@@ -167,7 +167,7 @@ func (x *execution) report(ctx context.Context) *Report {
 	}
 	rep.Err = errs.ErrorOrNil()
 	rep.Ended = x.Now().UTC()
-	x.secrets.report(rep)
+	rep.remove(x.secrets)
 	return rep
 }
 
@@ -249,7 +249,7 @@ func (x *execution) notify(ctx context.Context, rep *Report, err error) {
 		return
 	}
 	rep.Err = err
-	x.secrets.report(rep)
+	rep.remove(x.secrets)
 	for _, e := range x.Notify(ctx, rep) {
 		x.emit(e)
 	}

@@ -151,7 +151,7 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 // whySkipped says why the condition of the step is false.
 func (s *stepRun) whySkipped(when *language.Expression) string {
 	if s.isAtIdlePlace() {
-		return "the steps at " + s.step.placed.place + " have nothing to do here"
+		return "the steps at " + s.step.placed.Place + " have nothing to do here"
 	}
 	return "condition is false: " + when.Text
 }
@@ -159,7 +159,7 @@ func (s *stepRun) whySkipped(when *language.Expression) string {
 // isAtIdlePlace reports whether the step is at a place where nothing changes on this host.
 func (s *stepRun) isAtIdlePlace() bool {
 	at := s.step.placed
-	return at != nil && !at.opens() && !s.changeAt(s.h.name, at.opener).Active
+	return at != nil && !at.Opens() && !s.changeAt(s.h.name, at.Opener).Active
 }
 
 // newAction returns the step's action with the values of its arguments.
@@ -218,7 +218,7 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 	e.Guards = cmp.Or(e.Guards, string(s.step.guarding))
 	if res.Postponed != "" {
 		e.Message, e.Until = postponedPrefix+res.Postponed, res.Until
-		if s.step.placed.opens() { // A resumed run passes a closed gate on to the next host in this step.
+		if s.step.placed.Opens() { // A resumed run passes a closed gate on to the next host in this step.
 			e.Guards = string(restOfRun)
 		}
 		s.h.isHeldBack = true

@@ -1,4 +1,10 @@
-package engine
+// Package places replaces the hook points of a playbook by ordinary steps, before it is compiled.
+//
+// A place is a named point in a playbook, such as before_host, at which overlays can insert steps without knowing the
+// IDs of that playbook. The first step that replaces it is its opener: it finds out whether the run changes anything
+// there, and expressions read its outputs as "change". Copies of the overlays' steps follow, each with the condition
+// change.active. If no overlay uses any place, nothing is added. engine/run_places.go has the action of the openers.
+package places
 
 import (
 	"fmt"
@@ -11,62 +17,62 @@ import (
 	"certbook/schema/lazy"
 )
 
-// A place is a named point in a playbook, such as before_host, at which overlays can insert steps without knowing
-// the IDs of that playbook. Before compiling, each place is replaced by ordinary steps. The first one is its
-// opener: it finds out whether the run changes anything there, and expressions read its outputs as "change".
-// Copies of the overlays' steps follow, each with the condition change.active. If no overlay uses any place,
-// nothing is added. run_places.go has the action of the openers.
-
-// lookAhead names an extra opener in front of before_run. It finds out for one host whether the run will change
+// LookAhead names an extra opener in front of before_run. It finds out for one host whether the run will change
 // that host. The opener of before_run then reads its result on all hosts.
-const lookAhead = "look_ahead"
+const LookAhead = "look_ahead"
 
-// whenActive begins the condition of each step at a place.
-const whenActive = language.Change + ".active"
+// WhenActive begins the condition of each step at a place.
+const WhenActive = language.Change + ".active"
 
-// placedStep is what the engine knows about a step that is at a place, or opens one.
-type placedStep struct {
-	place  string            // the name of the place, or lookAhead
-	opener string            // the ID of the place's opener; "" if this step is the opener
-	ids    map[string]string // the ID in the plan of each step at a place so far, by its ID in the overlay
-	when   *schema.Text      // the condition that the overlay has given the step; may be nil
+// Step is what the engine knows about a step that is at a place, or opens one.
+type Step struct {
+	Place  string            // the name of the place, or LookAhead
+	Opener string            // the ID of the place's opener; "" if this step is the opener
+	IDs    map[string]string // the ID in the plan of each step at a place so far, by its ID in the overlay
+	When   *schema.Text      // the condition that the overlay has given the step; may be nil
 
 	// The remaining fields are only set for an opener.
-	watched   map[string]bool // the IDs of the steps whose changes make the place active
-	earlier   string          // the ID of the opener on whose outputs this one builds, or ""
-	beforeRun string          // the ID of the opener of before_run, or ""
-	holdingUp []string        // the IDs of the steps that an emergency skips, because they could delay it
+	Watched   map[string]bool // the IDs of the steps whose changes make the place active
+	Earlier   string          // the ID of the opener on whose outputs this one builds, or ""
+	BeforeRun string          // the ID of the opener of before_run, or ""
+	HoldingUp []string        // the IDs of the steps that an emergency skips, because they could delay it
 }
 
-// opens reports whether the step opens a place. It is false for nil.
-func (p *placedStep) opens() bool { return p != nil && p.opener == "" }
+// Opens reports whether the step opens a place. It is false for nil.
+func (p *Step) Opens() bool { return p != nil && p.Opener == "" }
 
-// isForWholeRun reports whether a run reaches the place with this name only once, and not for each host.
-func isForWholeRun(name string) bool { return schema.Place{Name: name}.IsForWholeRun() }
+// IsForWholeRun reports whether a run reaches the place with this name only once, and not for each host.
+func IsForWholeRun(name string) bool { return schema.Place{Name: name}.IsForWholeRun() }
 
-// precedesWholeRun reports whether the place with this name comes once, before all changes of a run.
-func precedesWholeRun(name string) bool {
+// PrecedesWholeRun reports whether the place with this name comes once, before all changes of a run.
+func PrecedesWholeRun(name string) bool {
 	place := schema.Place{Name: name}
 	return place.IsForWholeRun() && place.Precedes()
 }
 
-// placeExpander replaces the places of a playbook by steps.
-type placeExpander struct {
-	registry Registry
-	book     *schema.Playbook       // with the overlays applied
-	placed   map[string]*placedStep // by ID: the steps that were added so far
-	takenIDs map[string]bool        // the IDs of the playbook's steps and of the added ones
-	ids      map[string]string      // see placedStep.ids
-	openers  map[string]string      // by place: the ID of its latest opener
+// Action is what the expansion has to know about the action of a step.
+type Action struct {
+	Postpones bool // It may leave its host to a later run.
+	Acts      bool // It does more than judge, ask or wait.
+}
+
+// expander replaces the places of a playbook by steps.
+type expander struct {
+	actionOf func(name string) Action
+	book     *schema.Playbook  // with the overlays applied
+	placed   map[string]*Step  // by ID: the steps that were added so far
+	takenIDs map[string]bool   // the IDs of the playbook's steps and of the added ones
+	ids      map[string]string // see Step.IDs
+	openers  map[string]string // by place: the ID of its latest opener
 	errs     schema.Diagnostics
 }
 
-// expandPlaces returns a playbook with steps instead of places, and what is known about those steps.
-func expandPlaces(book *schema.Playbook, registry Registry) (*schema.Playbook, map[string]*placedStep, error) {
-	e := placeExpander{
-		registry: registry,
+// Expand returns a playbook with steps instead of places, and what is known about those steps.
+func Expand(book *schema.Playbook, actionOf func(name string) Action) (*schema.Playbook, map[string]*Step, error) {
+	e := expander{
+		actionOf: actionOf,
 		book:     book,
-		placed:   map[string]*placedStep{},
+		placed:   map[string]*Step{},
 		takenIDs: map[string]bool{},
 		ids:      map[string]string{},
 		openers:  map[string]string{},
@@ -86,12 +92,12 @@ func expandPlaces(book *schema.Playbook, registry Registry) (*schema.Playbook, m
 			out.Plays = append(out.Plays, play)
 		}
 	}
-	out.NotApplied = slices.Concat(book.NotApplied, missingPlaces(book))
+	out.NotApplied = slices.Concat(book.NotApplied, Missing(book))
 	return &out, e.placed, e.errs.Err()
 }
 
 // checkPlaces reports the mistakes in declarations that only show in the whole playbook.
-func (e *placeExpander) checkPlaces() {
+func (e *expander) checkPlaces() {
 	first := map[string]schema.Pos{}
 	for _, play := range e.book.Plays {
 		for _, place := range play.Places {
@@ -118,8 +124,8 @@ func includedID(id schema.Text) string {
 	return id.Value
 }
 
-// missingPlaces returns a note for each insertion at a place that the playbook does not declare.
-func missingPlaces(book *schema.Playbook) []*schema.Diagnostic {
+// Missing returns a note for each insertion at a place that the playbook does not declare.
+func Missing(book *schema.Playbook) []*schema.Diagnostic {
 	var notes []*schema.Diagnostic
 	for _, placed := range book.Placed {
 		if !book.HasPlace(placed.At.Value) {
@@ -132,7 +138,7 @@ func missingPlaces(book *schema.Playbook) []*schema.Diagnostic {
 }
 
 // insert puts the steps of a place into its play. Those that must also run after a failure go into finally.
-func (e *placeExpander) insert(play *schema.Play, place schema.Place, steps []schema.Step) {
+func (e *expander) insert(play *schema.Play, place schema.Place, steps []schema.Step) {
 	list := &play.Steps
 	if place.RunsAfterFailure() {
 		list = &play.Finally
@@ -157,7 +163,7 @@ func insertionIndex(list []schema.Step, place schema.Place) int {
 }
 
 // expand returns the steps that replace a place. play is the index of its play.
-func (e *placeExpander) expand(play int, place schema.Place) []schema.Step {
+func (e *expander) expand(play int, place schema.Place) []schema.Step {
 	if len(e.book.Placed) == 0 {
 		return nil
 	}
@@ -168,7 +174,7 @@ func (e *placeExpander) expand(play int, place schema.Place) []schema.Step {
 	}
 	var steps, windows []schema.Step
 	if place.Name == schema.BeforeRun {
-		steps = append(steps, e.newOpenerStep(play, place, lookAhead))
+		steps = append(steps, e.newOpenerStep(play, place, LookAhead))
 		windows = e.earlyWindows()
 	}
 	opener := e.newOpenerStep(play, place, place.Name)
@@ -180,7 +186,7 @@ func (e *placeExpander) expand(play int, place schema.Place) []schema.Step {
 		hasOtherCopies := isEarlyWindow || e.isRepeated(place.Name)
 		id := e.newID(play, step.ID.Value, hasOtherCopies)
 		e.ids[step.ID.Value] = id
-		e.placed[id] = &placedStep{place: place.Name, opener: opener.ID.Value, ids: e.ids, when: step.When}
+		e.placed[id] = &Step{Place: place.Name, Opener: opener.ID.Value, IDs: e.ids, When: step.When}
 		step.ID.Value = id
 		steps = append(steps, e.adaptToPlace(step, place.Name))
 	}
@@ -188,8 +194,8 @@ func (e *placeExpander) expand(play int, place schema.Place) []schema.Step {
 }
 
 // adaptToPlace returns a step of an overlay as it runs at a place.
-func (e *placeExpander) adaptToPlace(step schema.Step, place string) schema.Step {
-	condition := whenActive
+func (e *expander) adaptToPlace(step schema.Step, place string) schema.Step {
+	condition := WhenActive
 	if e.needsBackup(step) {
 		condition += " && " + language.Change + `.backup != ""`
 	}
@@ -203,7 +209,7 @@ func (e *placeExpander) adaptToPlace(step schema.Step, place string) schema.Step
 	switch place {
 	case schema.BeforeRun:
 		// A maintenance window runs on every host, because it reports the certificates there that cannot wait.
-		step.Once = step.Once || !e.registry[step.Action.Value].Postpones
+		step.Once = step.Once || !e.actionOf(step.Action.Value).Postpones
 	case schema.AfterRun:
 		// The step is in finally, where once is not allowed. Its opener is only active on one host instead.
 		step.Once = false
@@ -219,18 +225,16 @@ var (
 // needsBackup reports whether a step would work on an empty path where no backup was made, as at some places of
 // restore-ca. Its failure would roll a repair back, so it is skipped there. A step that only judges or asks is never
 // skipped, and neither is one that tests for the backup itself.
-func (e *placeExpander) needsBackup(step schema.Step) bool {
+func (e *expander) needsBackup(step schema.Step) bool {
 	arguments := fmt.Sprint(step.With, step.Each)
 	if !readsBackup().MatchString(arguments) || comparesBackup().MatchString(fmt.Sprint(step.When, arguments)) {
 		return false
 	}
-	spec := e.registry[step.Action.Value]
-	onlyJudges := spec.Verb == "" && spec.Load == nil // A plug-in has no verb until it is loaded.
-	return !onlyJudges && spec.Effect != Waits
+	return e.actionOf(step.Action.Value).Acts
 }
 
 // isEmergency reports whether the playbook says at before_run that each of its runs is an emergency, as recover does.
-func (e *placeExpander) isEmergency() bool {
+func (e *expander) isEmergency() bool {
 	return slices.ContainsFunc(e.book.Plays, func(play schema.Play) bool {
 		if len(play.Places) == 0 || play.Places[0].Name != schema.BeforeRun {
 			return false
@@ -245,7 +249,7 @@ func hasID(id string) func(schema.Step) bool {
 }
 
 // stepsAt returns what the overlays insert at a place.
-func (e *placeExpander) stepsAt(place string) []schema.Step {
+func (e *expander) stepsAt(place string) []schema.Step {
 	var steps []schema.Step
 	for _, placed := range e.book.Placed {
 		if placed.At.Value == place {
@@ -261,10 +265,10 @@ var dependsOnPlace = lazy.Regexp(`\b(steps|change|hosts?)\??[.\[]|\bgather\w*\(`
 // earlyWindows returns copies of the steps at before_host that may postpone the run, such as a maintenance window,
 // if they can already run at before_run. Without these copies, a closed window would not prevent what a playbook
 // does before its first host, such as making new keys.
-func (e *placeExpander) earlyWindows() []schema.Step {
+func (e *expander) earlyWindows() []schema.Step {
 	var windows []schema.Step
 	for _, step := range e.stepsAt(schema.BeforeHost) {
-		mayPostpone := e.registry[step.Action.Value].Postpones && step.Off == ""
+		mayPostpone := e.actionOf(step.Action.Value).Postpones && step.Off == ""
 		if mayPostpone && !dependsOnPlace().MatchString(fmt.Sprint(step.When, step.With, step.Each)) {
 			step.Once = true
 			windows = append(windows, step)
@@ -274,7 +278,7 @@ func (e *placeExpander) earlyWindows() []schema.Step {
 }
 
 // isRepeated reports whether several plays declare a place.
-func (e *placeExpander) isRepeated(name string) bool {
+func (e *expander) isRepeated(name string) bool {
 	count := 0
 	for _, play := range e.book.Plays {
 		if slices.ContainsFunc(play.Places, func(p schema.Place) bool { return p.Name == name }) {
@@ -288,7 +292,7 @@ var notInID = lazy.Regexp(`[^a-z0-9]+`)
 
 // newID returns the ID in the plan of a step at a place. If its own ID would be ambiguous, the name of its play is
 // put in front, as in trust.drain. This cannot collide with an ID from a document, because those have no dots.
-func (e *placeExpander) newID(play int, id string, ambiguous bool) string {
+func (e *expander) newID(play int, id string, ambiguous bool) string {
 	prefix := notInID().ReplaceAllString(strings.ToLower(e.book.Plays[play].Name.Value), "_") + "."
 	if ambiguous {
 		id = prefix + id
@@ -300,22 +304,22 @@ func (e *placeExpander) newID(play int, id string, ambiguous bool) string {
 	return id
 }
 
-// newOpenerStep returns the step that opens a place. name is that of the place, or lookAhead.
-func (e *placeExpander) newOpenerStep(play int, place schema.Place, name string) schema.Step {
-	opener := &placedStep{
-		place:     name,
-		watched:   e.watched(play, place),
-		earlier:   e.openers[buildsOn[name]],
-		beforeRun: e.openers[schema.BeforeRun],
+// newOpenerStep returns the step that opens a place. name is that of the place, or LookAhead.
+func (e *expander) newOpenerStep(play int, place schema.Place, name string) schema.Step {
+	opener := &Step{
+		Place:     name,
+		Watched:   e.watched(play, place),
+		Earlier:   e.openers[buildsOn[name]],
+		BeforeRun: e.openers[schema.BeforeRun],
 	}
 	// An opener watches the same steps as the one on which it builds. For example, a host is uncordoned for the
 	// same changes for which it was drained. Only after_run always watches the whole playbook.
-	if earlier := e.placed[opener.earlier]; earlier != nil && name != schema.AfterRun {
-		opener.watched = earlier.watched
+	if earlier := e.placed[opener.Earlier]; earlier != nil && name != schema.AfterRun {
+		opener.Watched = earlier.Watched
 	}
 	for _, step := range slices.Concat(e.stepsAt(schema.BeforeRun), e.stepsAt(schema.BeforeHost)) {
 		if step.Off == "" {
-			opener.holdingUp = append(opener.holdingUp, step.ID.Value)
+			opener.HoldingUp = append(opener.HoldingUp, step.ID.Value)
 		}
 	}
 	id := e.newID(play, name, e.isRepeated(place.Name))
@@ -331,14 +335,14 @@ func (e *placeExpander) newOpenerStep(play int, place schema.Place, name string)
 
 // buildsOn says for each opener which earlier one it reads, for example to know the name of the node.
 var buildsOn = map[string]string{
-	schema.BeforeRun:       lookAhead,
+	schema.BeforeRun:       LookAhead,
 	schema.AfterHost:       schema.BeforeHost,
 	schema.AlwaysAfterHost: schema.BeforeHost,
 	schema.AfterRun:        schema.BeforeRun,
 }
 
 // watched returns the IDs of the steps whose changes make a place active. play is the index of its play.
-func (e *placeExpander) watched(play int, place schema.Place) map[string]bool {
+func (e *expander) watched(play int, place schema.Place) map[string]bool {
 	plays := e.book.Plays
 	ownSteps := plays[play].Steps
 	var steps []schema.Step
@@ -391,33 +395,4 @@ func untilAfterHost(plays []schema.Play) []schema.Step {
 		}
 	}
 	return plays[0].Steps
-}
-
-// linkToPlace tells a step of the plan whether it is at a place, or opens one.
-func (b *builder) linkToPlace(step *PlannedStep) {
-	step.placed = b.placed[step.ID]
-	if step.placed != nil {
-		step.written.When = step.placed.when
-	}
-	if !step.placed.opens() {
-		return
-	}
-	step.own = newOpener
-	for _, output := range []string{"changing", "emergency", "node", "kubeadm", "stage", "down"} {
-		b.plan.outputs[output] = true // Later openers read these, so the log must have them for a resumed run.
-	}
-}
-
-// warnOfMissingPlaces warns that some steps of overlays do not run. It is silent for a playbook that changes
-// nothing, because that needs no drain or maintenance window.
-func (b *builder) warnOfMissingPlaces(missing []*schema.Diagnostic) {
-	changesHosts := func(play PlannedPlay) bool {
-		return slices.ContainsFunc(play.Steps, func(step PlannedStep) bool { return step.changesSomeHost() })
-	}
-	if len(missing) == 0 || !slices.ContainsFunc(b.plan.Plays, changesHosts) {
-		return
-	}
-	for _, note := range missing {
-		b.warn(note.Line())
-	}
 }
