@@ -1,10 +1,24 @@
-// Package actions lists all actions of playbooks. Each action has its own file in the
-// package of its subject, with its test next to it. A new action goes into a package below
-// actions/internal/steps, and gets a line in [Registry]; see "Add an action" in CONTRIBUTING.md.
+// Package actions lists all actions of playbooks. Begin with [Registry], which has one line for each action, and takes
+// a [Context].
 //
-// The fields of an action's struct are its arguments. Check reads the host and reports the
-// necessary changes; Apply makes them. Only actions/kube knows the files and commands of
-// kubeadm.
+// Each action has its own file in the package of its subject, with its test next to it:
+//
+//   - [certbook/actions/certs] judges and verifies certificates;
+//   - [certbook/actions/gate] decides whether a node may be changed;
+//   - [certbook/actions/files] backs up, restores and copies files;
+//   - [certbook/actions/renew] and [certbook/actions/external] issue certificates and kubeconfigs;
+//   - [certbook/actions/restart] restarts components and services, and waits for them;
+//   - [certbook/actions/undo] repairs and rolls back earlier runs;
+//   - [certbook/actions/basic] runs commands, sends requests, asserts and asks;
+//   - actions/internal/steps has the newer actions, such as those for CAs and etcd.
+//
+// The fields of an action's struct are its arguments. Check reads the host and reports the necessary changes; Apply
+// makes them. Only actions/kube knows the files and commands of kubeadm. To write one, see "Add an action" in
+// CONTRIBUTING.md.
+//
+// # Deprecated names
+//
+// All types here except Context and WindowHours are deprecated aliases. Use the packages that they name.
 package actions
 
 import (

@@ -1,5 +1,10 @@
 package external
 
+import (
+	"certbook/actions/renew"
+	"certbook/engine"
+)
+
 // Prepares does nothing.
 //
 // Deprecated: see [certbook/engine.Spec.Effect].
@@ -9,3 +14,8 @@ func (*RequestCerts) Prepares() {}
 //
 // Deprecated: see [certbook/engine.Spec.Effect].
 func (*SignCerts) Prepares() {}
+
+// InstallCertsSpec describes the action install-certs.
+//
+// Deprecated: use [InstallCertsSpecFor].
+func InstallCertsSpec() engine.Spec { return InstallCertsSpecFor(renew.Operator{}) }

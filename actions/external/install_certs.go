@@ -47,9 +47,6 @@ type Installation struct {
 	Installed []string `expr:"installed" doc:"names of the certificates that were installed and verified" json:"installed"`
 }
 
-// InstallCertsSpec describes the action install-certs.
-func InstallCertsSpec() engine.Spec { return InstallCertsSpecFor(renew.Operator{}) }
-
 // InstallCertsSpecFor is [InstallCertsSpec] for a run that knows who has started it.
 func InstallCertsSpecFor(operator renew.Operator) engine.Spec {
 	return engine.Spec{

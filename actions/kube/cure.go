@@ -127,9 +127,6 @@ func ServingRequest(l Layout, found []Found, now time.Time) string {
 	return ""
 }
 
-// ApprovalCure returns [Layout.ApprovalAdvice] as a text.
-func (l Layout) ApprovalCure() string { return l.ApprovalAdvice().String() }
-
 // ApprovalAdvice returns the fix for a ServingRequest.
 func (l Layout) ApprovalAdvice() advice.Advice {
 	if l.Worker {

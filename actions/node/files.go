@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -38,26 +37,6 @@ func PublicKeysOf(ctx context.Context, p engine.Probe, layout kube.Layout, found
 		return nil, fmt.Errorf("private keys: %w", err)
 	}
 	return public, nil
-}
-
-// PairKeys returns the public keys of certificates with a key file of their own, by its path. A program
-// that writes such a pair can be interrupted between the two files.
-//
-// Deprecated: use PublicKeysOf, which also has the keys in kubeconfigs.
-func PairKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) (map[string][]byte, error) {
-	var pairs []kube.Found
-	usual := kube.UsualKeys()
-	all := true
-	for _, f := range found {
-		if f.KeyFile != f.Path && f.KeyFile != "" && len(f.Chain) > 0 && layout.Exists(f.KeyFile) {
-			pairs = append(pairs, f)
-			all = all && slices.Contains(usual, f.KeyFile)
-		}
-	}
-	if len(pairs) == 0 || !all {
-		return PublicKeysOf(ctx, p, layout, pairs)
-	}
-	return p.PublicKeys(ctx, usual...) // a check has already asked for them
 }
 
 // ShortID shortens an id or hash, as container runtimes do.

@@ -15,11 +15,6 @@ import (
 // ClusterTimeout is the timeout for a set of requests to the API server.
 const ClusterTimeout = kubeapi.Timeout
 
-// Kubectl returns the command for one request to the API; server is "" for the one in the kubeconfig.
-func Kubectl(p engine.Probe, kubeconfig, server, verb, url string, body []byte) engine.Command {
-	return kubeapi.Client{Host: p, Kubeconfig: kubeconfig, Server: server}.Request(verb, url, body)
-}
-
 // KubectlCommand returns a command of kubectl that ignores proxies and the preferences of users.
 func KubectlCommand(p engine.Probe, kubeconfig string, args ...string) engine.Command {
 	return kubeapi.Client{Host: p, Kubeconfig: kubeconfig}.Command(args...)

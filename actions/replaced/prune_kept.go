@@ -6,7 +6,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -32,9 +31,6 @@ type PruneKept struct {
 
 	controller record.Controller // It has the old versions of fetched files.
 }
-
-// PruneKeptSpec describes the action prune-kept.
-func PruneKeptSpec() engine.Spec { return PruneKeptSpecFor("", "") }
 
 // PruneKeptSpecFor is PruneKeptSpec with the directories in which the controller keeps old versions of fetched files.
 func PruneKeptSpecFor(runDir, exchange string) engine.Spec {
@@ -180,15 +176,6 @@ func (a *PruneKept) Apply(ctx context.Context, h engine.Host) error {
 	}
 	_, err = h.Exec(ctx, engine.Command{Argv: argv})
 	return err
-}
-
-// PruneArgs returns the arguments of PruneScript for the directories next to that of a run.
-func PruneArgs(p engine.Probe, run string, keep int, most time.Duration) []string {
-	minutes := int(most / time.Minute)
-	if most > 0 {
-		minutes = max(minutes, 1) // 0 would mean for ever
-	}
-	return []string{p.Path(run), strconv.Itoa(keep), strconv.Itoa(minutes)}
 }
 
 // KeptUntil says how long files that are saved now will be kept.

@@ -141,13 +141,3 @@ func LastWriter(ctx context.Context, p engine.Probe, files []File) (run string, 
 	}
 	return "", nil
 }
-
-// Restore returns the files of all users to their state before a run, and saves the current
-// ones in dir. A failure in a home directory is no error: it is returned in homes, by user.
-func Restore(ctx context.Context, h engine.Host, files []File, dir string) (homes map[string]error, err error) {
-	var histories []record.History
-	for _, f := range files {
-		histories = append(histories, f.history())
-	}
-	return record.RestoreAll(ctx, h, InHome, dir, histories)
-}

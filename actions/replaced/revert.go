@@ -12,17 +12,6 @@ import (
 	"certbook/schema/display"
 )
 
-// RestoreStep undoes the changes in the record of a step, of this run or an earlier one. What somebody else has changed
-// since stays, and so does a valid certificate whose old version has expired. It only returns nil after it has compared
-// all entries with the record.
-//
-// The last argument has no effect: a file that stays in a home directory is always reported.
-//
-// Deprecated: use [RestoreStepIf].
-func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt, _ bool) error {
-	return RestoreStepIf(ctx, h, earlier, func([]File) error { return nil })
-}
-
 // RestoreStepIf is RestoreStep with a last check of the files that it is about to restore for one user.
 // If allowed returns an error, none of them is restored.
 func RestoreStepIf(ctx context.Context, h engine.Host, earlier engine.Attempt, allowed func([]File) error) error {

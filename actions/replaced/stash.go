@@ -53,17 +53,6 @@ func (s *Stash) Write(ctx context.Context, h engine.Host, dst string, data []byt
 	return h.ActAs(s.User).WriteFile(ctx, dst, data, opt)
 }
 
-// Upload is Write with data that need not fit into memory.
-//
-// Deprecated: call Include, and then engine.Host.Upload with Dir as the option Save.
-func (s *Stash) Upload(ctx context.Context, h engine.Host, dst string, data engine.Data, opt engine.FileOptions) error {
-	if err := s.note(ctx, h, dst); err != nil {
-		return err
-	}
-	opt.Save = s.Dir
-	return h.ActAs(s.User).Upload(ctx, dst, data, opt)
-}
-
 // Include makes Revert undo files that the caller is about to change and to record in Dir by itself.
 func (s *Stash) Include(ctx context.Context, h engine.Host, files ...string) error {
 	return s.note(ctx, h, files...)

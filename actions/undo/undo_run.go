@@ -46,9 +46,6 @@ type UndoRun struct {
 	Save string
 }
 
-// UndoRunSpec describes the action undo-run.
-func UndoRunSpec(now func() time.Time) engine.Spec { return UndoRunSpecFor(now, nil) }
-
 // UndoRunSpecFor is [UndoRunSpec] for a controller that has the logs of only some runs.
 func UndoRunSpecFor(now func() time.Time, hasLog func(run string) bool) engine.Spec {
 	return engine.Spec{
