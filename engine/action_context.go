@@ -45,20 +45,28 @@ func Waiting(ctx context.Context, what string) {
 	}
 }
 
-// reportWaiting returns a context for an action with which Waiting creates events.
-func (s *stepRun) reportWaiting(ctx context.Context) context.Context {
+// watchWaits returns a context for an action with which Waiting creates events. That context ends if the action waits
+// on a machine that is lost.
+func (s *stepRun) watchWaits(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	ctx, end := context.WithCancelCause(ctx)
 	var mu sync.Mutex
-	last, at := "", time.Time{}
+	last, reportedAt, checkedAt := "", time.Time{}, s.started
 	return context.WithValue(ctx, waitingKey{}, func(what string, until time.Time) {
 		mu.Lock()
 		defer mu.Unlock()
 		now := s.Now()
-		if what == "" || what == last || now.Sub(at) < waitingInterval {
+		if now.Sub(checkedAt) >= waitingInterval {
+			checkedAt = now
+			if err := s.checkContact(ctx, s.machine()); err != nil {
+				end(err)
+			}
+		}
+		if what == "" || what == last || now.Sub(reportedAt) < waitingInterval {
 			return
 		}
-		last, at = what, now
+		last, reportedAt = what, now
 		s.event(Event{Kind: StepWaiting, Message: what, Until: until.UTC(), Attempt: s.attempt})
-	})
+	}), end
 }
 
 type memoryKey struct{}

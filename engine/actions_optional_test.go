@@ -92,11 +92,13 @@ func (a *verifyAction) Rehearse(ctx context.Context, p engine.Probe) error {
 	return nil
 }
 
-// talkAction is a commandAction that has texts for people, and keeps notes.
+// talkAction is a commandAction that acts each time, has texts for people, and keeps notes.
 type talkAction struct {
 	commandAction
 	Notes bool `yaml:"notes"`
 }
+
+func (a *talkAction) Repeat() engine.Repeat { return engine.RepeatActs }
 
 func (a *talkAction) Describe() contract.Description {
 	return contract.Description{Printed: "said " + a.Key + "\r\n", Undo: "unsay " + a.Key, Pruned: []string{"old " + a.Key}}

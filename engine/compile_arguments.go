@@ -102,7 +102,9 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 		bound.startChecker, _ = action.(startChecker)
 	}
 	bound.stateKeeper, _ = action.(stateKeeper)
-	if descriptionOf(action).VerifiesUse && len(ev.deferred) == 0 {
+	description := descriptionOf(action)
+	bound.restartsEachTime = description.RestartsEachTime
+	if description.VerifiesUse && len(ev.deferred) == 0 {
 		bound.useVerifier = action.(rehearser)
 	}
 	hasNoErrors := decoder.Empty() && b.errs.Len() == errsBefore

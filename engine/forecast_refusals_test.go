@@ -5,15 +5,21 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"certbook/engine"
+	"certbook/internal/contract"
+
+	"github.com/stretchr/testify/require"
 )
 
 // restartAction sets a key. It is refused where the key "broken" is set, and its preparation is the command "pull".
 type restartAction struct {
 	setAction
-	Omit bool `yaml:"omit" doc:"it restarts nothing"`
+	Omit   bool `yaml:"omit" doc:"it restarts nothing"`
+	Always bool `yaml:"always" doc:"it cannot tell whether it has restarted"`
+}
+
+func (a *restartAction) Describe() contract.Description {
+	return contract.Description{RestartsEachTime: a.Always}
 }
 
 func (a *restartAction) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {

@@ -89,6 +89,7 @@ type Event struct {
 	Tolerated bool           `json:"tolerated,omitempty"` // on step-failed: on_error is warn, and the run continues; on host-unreachable: the run does not need the host; on step-reverted and revert-failed: of that step alone
 	Stands    bool           `json:"stands,omitempty"`    // of a step in a resumed run: what an earlier attempt has logged about it stands
 	CutOff    bool           `json:"cut_off,omitempty"`   // on step-failed, step-retry and revert-failed: the run was cancelled or has lost the host, and did not see the step end
+	Lost      bool           `json:"lost,omitempty"`      // on step-failed: it was cut off because the run has lost its connection or its lock
 	Kept      bool           `json:"kept,omitempty"`      // on revert-failed: nothing has failed; the step has left valid files in place on purpose
 	Noticed   bool           `json:"noticed,omitempty"`   // on step-ok: see Result.Noticed
 	Digest    string         `json:"digest,omitempty"`    // at the end of a query: a salted, short hash of outputs that are used, but not logged

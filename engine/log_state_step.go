@@ -24,6 +24,7 @@ type loggedStep struct {
 	failed       bool // The step has failed its host by itself, not because its run ended.
 	uncertain    bool // Nobody saw its last Apply end, or its last Revert succeed.
 	unverified   bool // The step has not succeeded since it last began a change.
+	losses       int  // The step has failed so often in a row because its host was lost.
 	harmless     bool // see Event.Harmless
 	reverted     bool
 	wroteFiles   bool // see resume.History
@@ -150,6 +151,10 @@ func (op *loggedOperation) endStep(s *loggedStep, e Event) {
 	}
 	if e.Kind == StepOK || e.Kind == StepChanged {
 		s.unverified = false
+	}
+	s.losses++
+	if !e.Lost {
+		s.losses = 0
 	}
 	s.ResultAt = op.eventNumber
 	s.failed = false

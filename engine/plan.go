@@ -196,8 +196,9 @@ type boundStep struct {
 	stateKeeper  stateKeeper
 	useVerifier  rehearser // see [contract.Description].VerifiesUse
 
-	mayRestart []string // see Restarter
-	isExcused  bool     // An earlier release has begun the run with arguments that a new run must not have.
+	mayRestart       []string // see Restarter
+	restartsEachTime bool     // see [contract.Description]
+	isExcused        bool     // An earlier release has begun the run with arguments that a new run must not have.
 }
 
 // expressions returns all expressions of the step.

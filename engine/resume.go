@@ -173,7 +173,8 @@ type question struct {
 	on      string // see PlannedStep.On
 	command string
 
-	// If neither of these is set, the command itself was cut off.
+	// If none of these is set, the command itself was cut off.
+	precedesLoss  bool
 	filesRestored bool
 	undoFailed    bool
 }
@@ -183,6 +184,7 @@ func newQuestion(key resume.StepKey, logged *loggedStep) question {
 		step:          key.Host + "/" + key.Step,
 		on:            logged.on,
 		command:       logged.action,
+		precedesLoss:  len(logged.applied) == 0, // Nothing else is asked about a harmless command.
 		filesRestored: !logged.uncertain,
 		undoFailed:    logged.status != "" || logged.UndoneAt > logged.IntentAt,
 	}
@@ -193,6 +195,9 @@ func newQuestion(key resume.StepKey, logged *loggedStep) question {
 }
 
 func (q question) String() string {
+	if q.precedesLoss {
+		return display.Message("the connection was lost after %s had begun, so it may have had its effect, as a reboot has: %s", q.step+onMachine(q.on), q.command)
+	}
 	if q.filesRestored {
 		return display.Message("a rollback has restored the files that %s had changed, "+
 			"so it is unknown whether the step still has its effect: %s", q.step+onMachine(q.on), q.command)

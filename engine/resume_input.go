@@ -74,17 +74,19 @@ func (s *PlannedStep) definition(host string) resume.Definition {
 	bound := s.bound(host)
 	onlyWaits := bound.effect == Waits && !s.isCommand()
 	d := resume.Definition{
-		IsCommand:      s.isCommand(),
-		ReadOnly:       bound.effect == Reads || bound.repeat == RepeatAsks || onlyWaits,
-		Prepares:       bound.effect == Prepares,
-		TakesLock:      s.takesLock(),
-		MayPostpone:    s.spec.Postpones || s.isLookup,
-		Idempotent:     bound.repeat == RepeatChecks,
-		ActsEachTime:   bound.repeat == RepeatActs,
-		Once:           s.Once,
-		OnOtherMachine: s.On != "",
-		MayFail:        s.Warns,
-		Name:           s.documentID,
+		IsCommand:        s.isCommand(),
+		ReadOnly:         bound.effect == Reads || bound.repeat == RepeatAsks || onlyWaits,
+		Prepares:         bound.effect == Prepares,
+		TakesLock:        s.takesLock(),
+		MayPostpone:      s.spec.Postpones || s.isLookup,
+		Idempotent:       bound.repeat == RepeatChecks,
+		ActsEachTime:     bound.repeat == RepeatActs,
+		RestartsEachTime: bound.restartsEachTime,
+		IsRoutine:        s.placed != nil || isShipped(s.pos),
+		Once:             s.Once,
+		OnOtherMachine:   s.On != "",
+		MayFail:          s.Warns,
+		Name:             s.documentID,
 	}
 	for _, e := range bound.expressions() {
 		d.Reads = append(d.Reads, e.Steps...)
@@ -117,6 +119,7 @@ func (s *loggedStep) history(step *PlannedStep, host string, reads outputReads) 
 		Failed:     s.failed,
 		Applied:    len(s.toRevert(step, host)) > 0,
 		Uncertain:  s.uncertain,
+		Losses:     s.losses,
 		Reverted:   s.reverted,
 		Postponed:  s.postponed != "",
 		WroteFiles: s.wroteFiles,

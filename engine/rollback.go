@@ -98,6 +98,12 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState, 
 	if h.err == nil {
 		h.err = cause
 	}
+	if x.checkContact(ctx, h) != nil { // Every revert would fail, and a resumed run would repeat those steps.
+		if h.dirty {
+			h.err = display.Errorf("%w; without its connection and its lock, the host is not rolled back", h.err)
+		}
+		return
+	}
 	runOf := func(a *appliedStep) *stepRun {
 		return &stepRun{execution: x, play: p, step: a.step, h: h, started: x.Now(), reverting: true}
 	}
@@ -108,7 +114,7 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState, 
 			complete = complete && err == nil
 			keptFiles = keptFiles || isKept(err)
 			leavesFiles := err != nil && !isKept(err) && a.step.savesFiles()
-			if leavesFiles && !s.cutOff(ctx, err) {
+			if leavesFiles && ctx.Err() == nil {
 				h.err = display.Errorf("%w; step %s is not rolled back completely: %s", h.err, a.step.ID, strings.ReplaceAll(err.Error(), "\n", "; "))
 			}
 		}
@@ -285,7 +291,8 @@ func (s *stepRun) reapply(ctx context.Context, a *appliedStep) bool {
 	for s.attempt = 1; ; s.attempt++ {
 		_, _, err = s.checkAndApply(ctx, follower)
 		isSecondFailure := s.hasFailed() && s.intent != nil // Another restart would only delay the report.
-		triesAgain := err != nil && !isSecondFailure && s.attempt < attempts && s.Sleep(ctx, reapplyPause) == nil
+		isHopeless := isSecondFailure || isLostContact(s.markLostContact(ctx, err))
+		triesAgain := err != nil && !isHopeless && s.attempt < attempts && s.Sleep(ctx, reapplyPause) == nil
 		if !triesAgain {
 			s.endRevert(err)
 			return err == nil

@@ -313,7 +313,7 @@ func (x *execution) lostLock(h *hostState, err error) error {
 	if first {
 		x.emit(Event{Kind: LockLost, Host: h.name, Error: err.Error()})
 	}
-	return fmt.Errorf("the lock of the host was lost, nothing more is changed there: %w", err)
+	return lostContactError{fmt.Errorf("the lock of the host was lost, nothing more is changed there: %w", err)}
 }
 
 // unlock releases a host's lock, even after an interrupt.

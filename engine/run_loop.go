@@ -15,9 +15,10 @@ import (
 func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied bool, res Result, err error) {
 	ctx, cancel := s.withTimeout(ctx, action)
 	defer cancel()
-	defer func() { err = s.explainTimeout(ctx, action, err) }()
+	ctx, stopWatching := s.watchWaits(ctx)
+	defer stopWatching(nil)
+	defer func() { err = s.explainEnd(ctx, action, err) }()
 	defer s.recoverFromAction(&err)
-	ctx = s.reportWaiting(ctx)
 	host := s.recorder()
 
 	// 1. Check finds out what has to change.
@@ -121,6 +122,11 @@ func (s *stepRun) prepare(ctx context.Context, prepare preparation) error {
 func (s *stepRun) logIntent(ctx context.Context, changes []Change) error {
 	if err := ctx.Err(); err != nil { // Once the intent is logged, the log could not tell that nothing was done.
 		return err
+	}
+	if needsLock := s.step.On == "" || s.step.spec.Watch != nil; needsLock { // No program runs for a host without it.
+		if err := s.checkOwnLock(ctx, s.h); err != nil {
+			return err
+		}
 	}
 	s.intent = changes
 	warnings := s.warnings // A refusal that was overruled must be in the log even if the run is killed.

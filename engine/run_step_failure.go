@@ -14,7 +14,8 @@ import (
 // fail ends a step that has failed. With on_error: warn, only the step fails; otherwise its host does, too.
 func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 	err = s.explainResumeFailure(ctx, err)
-	failed := Event{Kind: StepFailed, Error: err.Error(), Attempt: s.attempt, CutOff: s.cutOff(ctx, err)}
+	failed := Event{Kind: StepFailed, Error: err.Error(), Attempt: s.attempt, Lost: isLostContact(err)}
+	failed.CutOff = failed.Lost || ctx.Err() != nil
 	if s.step.Warns {
 		fatal := s.whyHostCannotContinue(ctx)
 		if fatal == nil {
@@ -44,21 +45,6 @@ func (s *stepRun) tolerate(ctx context.Context, failed Event, err error, res Res
 	s.revertOwnChanges(ctx)
 }
 
-// cutOff reports whether an error says nothing about the step: the run was cancelled, or has lost
-// the machine on which a command was running.
-func (s *stepRun) cutOff(ctx context.Context, err error) bool {
-	if ctx.Err() != nil {
-		return true
-	}
-	startedCommand := s.wasApplied() && s.step.bound(s.h.name).repeat == RepeatActs
-	sawItExit := errors.As(err, new(*ExitError))
-	if !startedCommand || sawItExit {
-		return false
-	}
-	lock := s.machine().lock // The lock ends with the connection.
-	return lock != nil && lock.Check(ctx) != nil
-}
-
 // whyHostCannotContinue returns an error if the run must stop on the host, whatever the step's on_error
 // says: it was cancelled, its log cannot be written, or the connection or the lock of the host is lost.
 func (s *stepRun) whyHostCannotContinue(ctx context.Context) error {
@@ -68,14 +54,7 @@ func (s *stepRun) whyHostCannotContinue(ctx context.Context) error {
 	if err := s.eventLogErr(); err != nil {
 		return err
 	}
-	if s.h.lock == nil { // Any request shows whether the connection still works.
-		_, err := s.h.host.Now(ctx)
-		return err
-	}
-	if err := s.h.lock.Check(ctx); err != nil {
-		return s.lostLock(s.h, err)
-	}
-	return nil
+	return s.checkContact(ctx, s.h)
 }
 
 // expressionError is the error of an expression whose values a resumed run would take over, and so fail again.

@@ -25,6 +25,7 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 	for s.attempt = 1; ; s.attempt++ {
 		s.action = action
 		applied, res, err := s.watchedTry(ctx, action)
+		err = s.markLostContact(ctx, err)
 		if err == nil && bound.until != nil {
 			err = s.source().checkUntil(bound.until, applied && !res.Unchanged, res)
 			if err != nil {
@@ -50,10 +51,10 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 	}
 }
 
-// isPermanent reports whether an action says of its error that waiting does not help.
+// isPermanent reports whether waiting does not help, because the action says so or the connection is lost.
 func isPermanent(err error) bool {
 	var failure interface{ Permanent() bool }
-	return errors.As(err, &failure) && failure.Permanent()
+	return errors.As(err, &failure) && failure.Permanent() || isLostContact(err)
 }
 
 // actionForNextTry returns the action to try again after until was false. A command remembers that it has
@@ -80,7 +81,7 @@ func (s *stepRun) waitForRetry(ctx context.Context, delay float64, failure error
 		Kind:    StepRetry,
 		Attempt: s.attempt,
 		Error:   failure.Error(),
-		CutOff:  s.cutOff(ctx, failure),
+		CutOff:  ctx.Err() != nil,
 		Until:   s.Now().Add(wait).UTC(),
 		Message: fmt.Sprintf("attempt %d of %d failed, next in %s", s.attempt, retry.Attempts, wait.Round(time.Millisecond)),
 	})
@@ -146,12 +147,7 @@ func (s *stepRun) doubtAboutProblems(ctx context.Context, res Result) error {
 	if len(res.Findings)+len(res.Warnings) == 0 {
 		return nil
 	}
-	machine := s.machine()
-	if machine.lock != nil { // The lock ends with the connection.
-		return s.stillLocked(ctx, machine, machine.lock.Check)
-	}
-	_, err := machine.conn.Now(ctx)
-	return err
+	return s.checkContact(ctx, s.machine())
 }
 
 // longestTimeout keeps a sum of waits from overflowing.
@@ -194,9 +190,12 @@ func (s *stepRun) withTimeout(ctx context.Context, action Action) (context.Conte
 	return ctx, func() {}
 }
 
-// explainTimeout adds to the error of a try that its context has reached the timeout, if it has.
-func (s *stepRun) explainTimeout(ctx context.Context, action Action, err error) error {
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+// explainEnd returns the error of a try with the reason why its context has ended, if it has.
+func (s *stepRun) explainEnd(ctx context.Context, action Action, err error) error {
+	switch cause := context.Cause(ctx); {
+	case err != nil && isLostContact(cause):
+		return cause
+	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return &timeoutError{s.timeout(action), err}
 	}
 	return err

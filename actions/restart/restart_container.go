@@ -16,6 +16,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -134,6 +135,7 @@ var (
 	_ engine.Restarter    = (*RestartContainer)(nil)
 	_ engine.Restorer     = (*RestartContainer)(nil)
 	_ engine.Validator    = (*RestartContainer)(nil)
+	_ contract.Describer  = (*RestartContainer)(nil)
 	_ startinputs.Checker = (*RestartContainer)(nil)
 	_ quorum.Waiter       = (*RestartContainer)(nil)
 )
@@ -149,6 +151,12 @@ func (a *RestartContainer) Awaits() []string {
 		return nil
 	}
 	return a.Components
+}
+
+// Describe tells the engine whether a resumed run can see that the restart has happened.
+// Without force, the age of a container shows that.
+func (a *RestartContainer) Describe() contract.Description {
+	return contract.Description{RestartsEachTime: a.Force}
 }
 
 // MayRestart implements engine.Restarter.

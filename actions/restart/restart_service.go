@@ -82,6 +82,7 @@ var (
 	_ engine.Follower                    = (*RestartService)(nil)
 	_ engine.Restarter                   = (*RestartService)(nil)
 	_ engine.Validator                   = (*RestartService)(nil)
+	_ contract.Describer                 = (*RestartService)(nil)
 	_ startinputs.Checker                = (*RestartService)(nil)
 	_ contract.StateKeeper[engine.Probe] = (*RestartService)(nil)
 )
@@ -151,6 +152,12 @@ func (a *RestartService) notFound(ctx context.Context, p engine.Probe) error {
 		list = append(list[:limit], "...")
 	}
 	return display.Errorf("no unit %q on this host; existing units: %s", a.Name, strings.Join(list, ", "))
+}
+
+// Describe tells the engine whether a resumed run can see that the restart has happened.
+// A reload leaves no trace unless the step sees it end.
+func (a *RestartService) Describe() contract.Description {
+	return contract.Description{RestartsEachTime: len(a.Reads) == 0 || a.Force || a.Reload}
 }
 
 // MayRestart implements engine.Restarter.

@@ -76,6 +76,10 @@ type Description struct {
 	// if only other arguments can mend it.
 	IsCheckedEarly bool
 
+	// RestartsEachTime is set if Check cannot tell from the host whether the restart has already happened. If the
+	// connection is lost during the step, a resumed run asks before it repeats that.
+	RestartsEachTime bool
+
 	// VerifiesUse is set if the step fails while a process uses an old file. The action must be a [Rehearser]. If a
 	// run would write files and then restart nothing, the engine rehearses the step before the first change.
 	VerifiesUse bool

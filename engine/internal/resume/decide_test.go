@@ -299,3 +299,13 @@ func TestPlays(t *testing.T) {
 		require.Equal(t, c.want, decisions.Plays[resume.PlayKey{Host: "m1", Play: "p"}], name)
 	}
 }
+
+func TestAHookIsAskedAboutAfterTheSecondLoss(t *testing.T) {
+	hook := resume.Definition{IsCommand: true, ActsEachTime: true, IsRoutine: true}
+	for losses, want := range []resume.Verdict{resume.Rerun, resume.Rerun, resume.AskUser} {
+		history := resume.History{Reached: true, Uncertain: true, Losses: losses, Times: resume.Times{IntentAt: 1}}
+		host := resume.HostPlay{Host: "m1", Steps: []resume.Step{{ID: "it", Definition: hook, History: history}}}
+		decisions := resume.Decide(resume.Operation{Plays: []resume.Play{{Batches: [][]resume.HostPlay{{host}}}}})
+		require.Equal(t, want, decisions.Steps[resume.StepKey{Host: "m1", Step: "it"}].Verdict, "after %d losses", losses)
+	}
+}

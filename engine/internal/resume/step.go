@@ -43,6 +43,11 @@ type Definition struct {
 	// ActsEachTime is set if running the step a second time has its effect a second time.
 	ActsEachTime bool
 
+	// RestartsEachTime is set for a restart that cannot tell from the host whether it has already happened.
+	RestartsEachTime bool
+	// IsRoutine is set for a hook, and for a step of a built-in playbook. Such a step hardly cuts the connection.
+	IsRoutine bool
+
 	// Once is set if the step runs on one host of the play for all of them.
 	Once bool
 	// OnOtherMachine is set if the step runs on the controller or on another host.
@@ -68,6 +73,9 @@ type History struct {
 	Applied bool
 	// Uncertain is set if nobody saw the step's last change end, or its last undo succeed.
 	Uncertain bool
+	// Losses says how many attempts in a row have lost their connection or lock at this step.
+	Losses int
+
 	Reverted  bool
 	Postponed bool
 

@@ -1,5 +1,7 @@
 package resume
 
+import "slices"
+
 // Verdict says what a resumed run does with a step on a host.
 type Verdict int
 
@@ -103,7 +105,7 @@ func withAnswer(verdict Verdict, s Step, a answer) (_ Verdict, accepted bool) {
 		return Rerun, true
 	case s.ReadOnly, s.Status == Tolerated:
 		return Skip, true
-	case s.IsCommand:
+	case s.IsCommand, s.RestartsEachTime:
 		return MarkDone, true
 	}
 	return verdict, false // The state of the host says whether a change is done.
@@ -115,3 +117,18 @@ func needsAnswer(s Step) bool { return s.Uncertain && s.Applied && s.ActsEachTim
 // isPartlyUndone reports whether a rollback has restored the files of a command that has no undo. To skip the command
 // would lose its work on those files, and to run it again would repeat whatever else it does.
 func isPartlyUndone(s Step) bool { return s.IsCommand && s.Applied && s.outdated && s.WroteFiles }
+
+// mayCutConnection reports whether to repeat a step could cut the connection again, and so end every resumed run in
+// the same way. That is so if the step was the last one to act before the host was lost, and acts whenever it runs. A
+// routine step or an idempotent command gets a second try, because the network is the more likely cause.
+func (p *Progress) mayCutConnection(s Step) bool {
+	lostAt := slices.IndexFunc(p.Steps, func(other Step) bool { return other.Losses > 0 })
+	for _, last := range slices.Backward(p.Steps[:lostAt+1]) {
+		if last.beganChange() && !last.ReadOnly {
+			getsSecondTry := s.IsRoutine || s.IsCommand && s.Idempotent
+			isSuspect := !getsSecondTry || p.Steps[lostAt].Losses > 1
+			return last.ID == s.ID && isSuspect && (s.IsCommand || s.RestartsEachTime)
+		}
+	}
+	return false
+}
