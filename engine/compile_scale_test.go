@@ -75,3 +75,33 @@ func allocated() uint64 {
 	runtime.ReadMemStats(&m)
 	return m.TotalAlloc
 }
+
+// TestAConditionFindsAHostInItsGroup covers the search that replaces the operator "in" for groups.
+func TestAConditionFindsAHostInItsGroup(t *testing.T) {
+	for condition, want := range map[string]string{
+		"host.name in groups.masters":                           "m1m2m3",
+		`host.name + "x" in groups["masters"]`:                  "",
+		`"m2" not in groups.all || host.name == "m3"`:           "m3",
+		`all(["m1", "m3"], # in groups.masters)`:                "m1m2m3",
+		`host.name in groups[host.name]`:                        "",
+		`let groups = {a: ["m3", "m1"]}; host.name in groups.a`: "m1m3",
+	} {
+		w := newWorld()
+		rep := w.run(t, "plays: [{name: p, hosts: all, steps: [{id: a, action: put, when: '"+condition+"', with: {key: a}}]}]")
+		require.NoError(t, rep.Err, condition)
+		require.Equal(t, want, w.hostsWith("a"), condition)
+	}
+}
+
+// TestAConditionOnAGroupIsNotQuadratic counts allocations, because expr makes one for each member that it compares.
+func TestAConditionOnAGroupIsNotQuadratic(t *testing.T) {
+	bytesFor := func(hosts int) uint64 {
+		c := compiler(t, "plays: [{name: p, hosts: all, steps: [{id: a, action: look, when: host.name in groups.all}]}]")
+		c.Inventory = manySteps(t, 1, hosts).Inventory
+		before := allocated()
+		_, err := c.Compile()
+		require.NoError(t, err)
+		return allocated() - before
+	}
+	require.Less(t, bytesFor(2000), 15*bytesFor(200))
+}

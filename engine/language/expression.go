@@ -116,6 +116,8 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 	if ownGroups.MatchString(text) {
 		in.Types = maps.Clone(in.Types)
 		delete(in.Types, "groups")
+	} else {
+		options = append(slices.Clip(options), expr.Patch(groupSearch{}))
 	}
 	tree, err := parser.Parse(text)
 	if err != nil {
@@ -160,6 +162,7 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 	names.e.options = append([]expr.Option{
 		expr.MaxNodes(maxExpressionNodes), in.Budget.options(), expr.DisableBuiltin("now"),
 		expr.DisableBuiltin("duration"), expr.Function("duration", duration, new(func(string) time.Duration)),
+		expr.Function(memberFunction, isMember, new(func(any, any) bool)),
 		expr.DisableBuiltin("fromJSON"), expr.Function("fromJSON", fromJSON, new(func(string) any)),
 	}, options...)
 	program, err := CompileProgram(text, append([]expr.Option{expr.Env(names.usedTypes())}, names.e.options...)...)
