@@ -7,13 +7,25 @@ import (
 	"strconv"
 	"strings"
 
+	"certbook/schema/lazy"
+
 	"gopkg.in/yaml.v3"
 )
 
+const digitsPattern = `^[0-9]+$`
+
+var digits = lazy.Regexp(digitsPattern)
+
 // decodeField decodes a value into a field, and checks it against the field's enum and limits.
 func (d *Decoder) decodeField(v Value, f Field, target reflect.Value) {
-	if d.refuseCommandLine(v, f) || d.refuseConditionList(v, f, target) {
+	isEmptyDescription := f.Name == "description" && v.IsNull()
+	if isEmptyDescription || d.refuseCommandLine(v, f) || d.refuseConditionList(v, f, target) {
 		return
+	}
+	if f.Name == "port" && target.CanInt() && digits().MatchString(v.Node.Value) { // Templates put a port in quotes.
+		number := *v.Node
+		number.Tag, number.Style = "!!int", 0
+		v.Node = &number
 	}
 	before := d.Len()
 	d.decodeValue(v, target)

@@ -310,3 +310,13 @@ func TestOnlyKeepsSomeHostsAndTheirGroups(t *testing.T) {
 	require.Equal(t, whole.SSHOf("m2"), part.SSHOf("m2"))
 	require.Equal(t, []string{"zz_narrow"}, valuesOf(whole.Groups["mid"].Groups), "the original is not changed")
 }
+
+func TestAQuotedPortAndAnEmptyDescriptionAreAccepted(t *testing.T) {
+	inv := parseInventory(t, "version: 1\ndescription:\nhosts: {a: {ssh: {port: \"2222\"}}}\n")
+	require.Equal(t, 2222, inv.Hosts["a"].SSH.Port)
+
+	for _, port := range []string{`"0"`, `"70000"`, `"022"`, `"ssh"`, `""`} {
+		_, err := schema.ParseInventory(&schema.Source{Name: "hosts.yaml", Data: []byte("version: 1\nhosts: {a: {ssh: {port: " + port + "}}}\n")})
+		require.Error(t, err, port)
+	}
+}

@@ -259,6 +259,10 @@ func addParserRules(owner reflect.Type, f Field, s *jsonSchema) {
 	switch {
 	case f.Name == "version":
 		s.Type, s.Const = nil, 1
+	case f.Name == "description":
+		s.Type = append(scalars(), "null")
+	case f.Name == "port":
+		s.Type, s.Pattern = []string{"integer", "string"}, digitsPattern
 	case f.Name == "vars":
 		s.Names = &jsonSchema{Pattern: varName.String()}
 	case owner == reflect.TypeFor[Step]() && f.Name == "id":

@@ -107,6 +107,9 @@ func (inv *Inventory) groupsFor(r role) []string {
 	plain, related := inv.groupsLike(r.plain()), inv.groupsLike(r.related())
 	if len(related) == 0 && inv.trustsVagueNames(r) {
 		plain = inv.groupsLike(r.vague())
+		if narrower := slices.DeleteFunc(slices.Clone(plain), namesAllHosts); len(narrower) > 0 {
+			plain = narrower
+		}
 		related = plain
 	}
 	candidates := inv.hostsIn(related...)
@@ -120,6 +123,11 @@ func (inv *Inventory) groupsFor(r role) []string {
 	}
 	return nil
 }
+
+// allHosts matches names such as all-nodes. Such a group may also have load balancers and other hosts.
+var allHosts = lazy.Regexp(`^` + filler + `all` + filler + `$`)
+
+func namesAllHosts(group string) bool { return allHosts().MatchString(bareName(group)) }
 
 // trustsVagueNames reports whether a vague name is enough for a role. A group of controllers or managers may be
 // Ansible's or OpenStack's, unless the inventory also has workers.

@@ -39,6 +39,8 @@ func TestRolesAreFoundByTheNamesOfGroups(t *testing.T) {
 		{"controllers with workers", []string{"controllers a", "workers b"}, "masters", []string{"a"}},
 		{"controllers beside masters of a site", []string{"controllers a", "workers b", "seoul_masters c"}, "masters", nil},
 		{"nodes without the masters", []string{"masters a", "kube_node a b"}, "workers", []string{"b"}},
+		{"nodes beside all nodes", []string{"master a", "node b", "all-nodes a b c"}, "workers", []string{"b"}},
+		{"only all nodes", []string{"master a", "all_nodes a b"}, "workers", []string{"b"}},
 		{"etcd may be on the masters", []string{"masters a", "etcd_hosts a"}, "etcd", []string{"a"}},
 		{"etcd after roles that exist", []string{"masters a", "workers b", "k8s_etcd c"}, "etcd", []string{"c"}},
 	} {
