@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"certbook/engine/internal/forecast"
 	"certbook/engine/language"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -64,9 +65,9 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 	}
 }
 
-// pendingFiles returns the steps that would write the host's files before this step, by path. An action for
+// pendingFiles returns the files of the host that would be written before this step, by path. An action for
 // certificates knows that a key is replaced with its certificate. An action for any host has to be told.
-func (s *stepRun) pendingFiles() map[string]string {
+func (s *stepRun) pendingFiles() map[string]forecast.File {
 	if scope := s.step.spec.Scope; scope == ScopeAnyHost || scope == ScopeAnyHostAsRoot {
 		return s.h.forecast.PendingWithCompanions()
 	}

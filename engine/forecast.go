@@ -78,6 +78,7 @@ func (s *stepRun) foreseen(changes []Change) forecast.Step {
 		step.Companions = append(step.Companions, change.Also...)
 		if name := cmp.Or(change.Controller, change.Path); name != "" {
 			file := forecast.File{Path: path.Clean(name), OnController: change.Controller != "", Step: s.step.ID}
+			file.IsDirectory = change.Backup == name // The change makes a backup.
 			step.Files = append(step.Files, file)
 		} else {
 			step.HasOtherChanges = true

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -20,9 +21,9 @@ type planProbe struct {
 	Probe
 	silent  *recall.SilentServers
 	now     func() time.Time
-	pending map[string]string // path to step
-	origin  *planProbe        // for a probe of a user: the one that it was made from
-	memory  *recall.Memory    // nil for a probe of a user
+	pending map[string]forecast.File // by path
+	origin  *planProbe               // for a probe of a user: the one that it was made from
+	memory  *recall.Memory           // nil for a probe of a user
 
 	mu   sync.Mutex
 	read []string // the steps whose pending files were read
@@ -45,13 +46,16 @@ func (f *planProbe) ReadFiles(ctx context.Context, patterns ...string) ([]File, 
 		}
 	}
 	for i := range files {
-		step, ok := f.pending[path.Clean(files[i].Path)]
+		written, ok := f.pending[path.Clean(files[i].Path)]
 		if !ok {
-			step, ok = f.pending[files[i].Target]
+			written, ok = f.pending[files[i].Target]
 		}
 		if ok {
 			files[i].Pending = true
-			f.note(step)
+			f.note(written.Step)
+		}
+		if written.IsDirectory {
+			files[i].Mode, files[i].Data, files[i].Err = fs.ModeDir, nil, "is a directory" // A host has the same error.
 		}
 	}
 	return files, err
@@ -67,7 +71,7 @@ func (f *planProbe) LookAs(user string) Probe {
 func (f *planProbe) Query(ctx context.Context, c Command) (Output, error) {
 	for _, file := range slices.Sorted(maps.Keys(f.pending)) {
 		if slices.ContainsFunc(c.Argv, func(arg string) bool { return forecast.Related(arg, f.Path(file)) }) {
-			f.note(f.pending[file])
+			f.note(f.pending[file].Step)
 		}
 	}
 	ask := func() (Output, error) {

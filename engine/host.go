@@ -143,7 +143,7 @@ type Copy struct{ Src, Dst string }
 type File struct {
 	Path    string      // as matched by the pattern
 	Target  string      // the real path if a symbolic link leads elsewhere; otherwise ""
-	Mode    fs.FileMode // permission bits
+	Mode    fs.FileMode // permission bits; in a plan, fs.ModeDir for a directory that is pending
 	UID     int
 	GID     int
 	Size    int64 // bytes on disk

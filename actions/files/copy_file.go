@@ -325,7 +325,7 @@ func (a *CopyFile) source(ctx context.Context, p engine.Probe) (source, error) {
 	}
 	f, err := a.readFile(ctx, p, a.Src)
 	if err != nil {
-		return source{}, err
+		return source{}, cmp.Or(a.refusePlannedDirectory(ctx, p), err)
 	}
 	if f == nil {
 		return source{}, missingSource{lookup.NoFile(ctx, p, "src", a.Src)}

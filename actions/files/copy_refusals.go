@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/kube/kubeconfig"
@@ -49,6 +50,17 @@ func (a *CopyFile) refuseSource(err error) error {
 	}
 	certificate := strings.TrimSuffix(a.Src, ".key") + ".crt" // A renewal names only the certificate, and writes its key too.
 	return refusal.Of(err, a.Src, certificate)
+}
+
+// refusePlannedDirectory returns an error if an earlier step of a plan would make src a directory, as a backup does.
+// Only other arguments can mend that.
+func (a *CopyFile) refusePlannedDirectory(ctx context.Context, p engine.Probe) error {
+	files, _ := p.ReadFiles(ctx, record.Pattern(a.Src)) // The caller has the error.
+	if len(files) == 0 || !files[0].Pending || !files[0].Mode.IsDir() {
+		return nil
+	}
+	return refusal.Of(display.Errorf("src: %s will be a directory, and copy-file copies one file; "+
+		"pack it with tar first, as the example fetch-backup does", a.Src))
 }
 
 // checkDest refuses a dest that would become another path than its author has meant.

@@ -23,9 +23,9 @@ type Host struct {
 	run  *Run
 	name string
 
-	pending      map[string]string // It has the step that writes each path.
-	companions   map[string]string // It is the same for Step.Companions.
-	regularFiles []File            // No step that may write anything has followed these.
+	pending      map[string]File // It has the last write of each path.
+	companions   map[string]File // It is the same for Step.Companions.
+	regularFiles []File          // No step that may write anything has followed these.
 
 	hasOtherChanges bool
 	hasBlindWriter  bool   // A step that changes this host may write anything.
@@ -35,7 +35,7 @@ type Host struct {
 
 // NewHost returns the empty forecast for a host of the run.
 func (r *Run) NewHost(name string) *Host {
-	return &Host{run: r, name: name, pending: map[string]string{}, companions: map[string]string{}}
+	return &Host{run: r, name: name, pending: map[string]File{}, companions: map[string]File{}}
 }
 
 // Branch returns a forecast that begins with the pending files of this one. What is added to it stays there.
@@ -54,7 +54,7 @@ func (h *Host) Add(step Step) {
 		h.addFile(file)
 	}
 	for _, name := range step.Companions {
-		h.companions[name] = step.ID
+		h.companions[name] = File{Path: name, Step: step.ID}
 	}
 	if step.WritesRegularFiles {
 		h.regularFiles = append(h.regularFiles, step.Files...)
@@ -78,7 +78,7 @@ func (h *Host) Add(step Step) {
 func (h *Host) addFile(file File) {
 	h.run.files = append(h.run.files, file.Path)
 	if !file.OnController {
-		h.pending[file.Path] = file.Step
+		h.pending[file.Path] = file
 		return
 	}
 	if h.run.controllerWriters == nil {
@@ -87,11 +87,11 @@ func (h *Host) addFile(file File) {
 	h.run.controllerWriters[file.Path] = h.name + "/" + file.Step
 }
 
-// Pending returns the step that would write each file of the host, by path. The map grows with the forecast.
-func (h *Host) Pending() map[string]string { return h.pending }
+// Pending returns the files of the host that steps would write, by path. The map grows with the forecast.
+func (h *Host) Pending() map[string]File { return h.pending }
 
 // PendingWithCompanions returns a copy of [Host.Pending] that also has the companions of those files.
-func (h *Host) PendingWithCompanions() map[string]string {
+func (h *Host) PendingWithCompanions() map[string]File {
 	all := maps.Clone(h.companions)
 	maps.Copy(all, h.pending)
 	return all

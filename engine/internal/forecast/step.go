@@ -61,6 +61,7 @@ func (s Step) hidesLaterSteps() bool {
 type File struct {
 	Path         string // It is clean.
 	OnController bool
+	IsDirectory  bool
 	Step         string
 }
 
