@@ -25,8 +25,8 @@ import (
 // A duration for which the action waits has the tag waits, with how often it may do so in one try. The default timeout
 // of the step grows by that much. An action that waits once for each item of a list names a generous number.
 //
-// This file has every optional method that the engine calls. A misspelled one would never be called, so an action
-// asserts the interfaces that it implements.
+// This file has every optional interface that the engine asks for. A misspelled method would never be called, so an
+// action asserts the interfaces that it implements.
 type Action interface {
 	// Check compares the host with the desired state. It only gets a Probe and changes
 	// nothing. If the Result has no Changes, nothing needs to be done. An action
@@ -81,7 +81,8 @@ type Follower interface {
 }
 
 // Restarter is an action whose Apply may restart a process. Its changes say what it does restart: by their
-// subjects if its Spec has OnlyRestarts, and otherwise by [Change.Restarts].
+// subjects if its Spec has OnlyRestarts, and otherwise by [Change.Restarts]. It is usually a [Follower] too, and in
+// Certbook itself a [contract.StartChecker].
 type Restarter interface {
 	Applier
 

@@ -1,4 +1,28 @@
-// Package engine compiles playbooks into plans and runs them.
+// Package engine compiles playbooks into plans and runs them. Its idea fits in one line: each step is a Check, an
+// Apply, and a Check again. run_loop.go has that loop.
+//
+// # From the start of a run to its first change
+//
+//  1. [Compiler.Compile] checks every step for every host, and connects to none (compile.go).
+//  2. [Runner.Run] logs the start, connects to all hosts, and locks them in the order of their names (run.go).
+//  3. The plays run in order, batch by batch (run_play.go). Before each play that does more than read, the engine
+//     looks ahead on every host that is still unchanged. It refuses a restart that would fail, and prepares the
+//     others (forecast_refusals.go).
+//  4. A step is skipped if it is disabled, a gate holds it back, or its condition is false (run_step.go).
+//  5. Otherwise its action is checked. If that finds changes, the engine checks their restarts once more, logs its
+//     intent, and calls Apply (run_loop.go). Each command and each write first confirms the lock (run_recorder.go).
+//
+// # Writing an action
+//
+// action.go has the methods of an action, and action_spec.go the facts that never vary. An action that restarts
+// something needs these methods:
+//
+//   - Check and Apply ([Applier]);
+//   - MayRestart, so that a plan can name the restart ([Restarter]);
+//   - Follow, so that a rollback repeats the restart after it has restored the files ([Follower]);
+//   - MayNotStart and CheckStart, so that it stops nothing that would not start again ([contract.StartChecker]).
+//
+// Its Spec has OnlyRestarts if it writes no file. An action learns about its run from a [contract.View].
 //
 // # Data flow
 //
@@ -10,9 +34,10 @@
 // arguments. It returns all errors together and connects to no host. [Runner]
 // connects to the hosts; only a run can fail because of a machine or the network.
 //
-// The names of the files begin with their stage: compile, plan, run, resume and rollback. Those that
-// begin with log define the events, and fold them into the state that reports, resumed runs and
-// rollbacks read. docs/development/architecture.md shows how the stages fit together.
+// The names of the files begin with their subject: action, compile, plan, run, forecast, dry_run, resume and
+// rollback. Those that begin with log define the events, and fold them into the state that reports, resumed runs
+// and rollbacks read. What needs no host and no action is in the packages below internal: forecast, places, recall,
+// resume, doubts and secret. docs/development/architecture.md shows how the stages fit together.
 //
 // # The step loop
 //
@@ -51,6 +76,8 @@
 // Steps in finally run after a rollback, and nothing that they do is reverted. If one
 // fails, the host's renewal stands, but the run ends: a node that cannot be uncordoned
 // needs somebody before the next one is drained. on_error: warn continues here, too.
+//
+// A host whose connection or lock is lost is not rolled back, but left to a resumed run (run_lost_contact.go).
 //
 // Closing [Runner.Stop] lets the current steps finish, or fail and be rolled back;
 // no new step starts. Cancelling the context stops the run at once: nothing is rolled
@@ -125,7 +152,10 @@
 // Steps can share what they have found out about the same files ([Remember]), until one
 // of them changes a host.
 //
-// # Plans
+// # Plans and looking ahead
+//
+// A forecast has what the steps of a host would change, before they have run (forecast.go). A plan builds one step
+// by step. A run builds one before its first change, at a hook point, and when an action asks about later steps.
 //
 // A plan finds out everything about a host only once ([Recall]), so that all steps see the
 // same. If its steps only read, each host does all of them without waiting for the others.
