@@ -164,7 +164,7 @@ func (s *stepRun) dependsOnPending(e *language.Expression) string {
 		ids = slices.Sorted(maps.Keys(s.h.results))
 	}
 	for _, id := range ids {
-		if r := s.result(s.h.name, id); r.status == StatusPlanned || r.status == StatusPending {
+		if s.result(s.h.name, id).status.isOpen() {
 			return id
 		}
 	}
@@ -176,7 +176,7 @@ func (s *stepRun) dependsOnPending(e *language.Expression) string {
 				ids = slices.Sorted(maps.Keys(s.hosts[name].results))
 			}
 			for _, id := range ids {
-				if r := s.result(name, id); r.status == StatusPlanned || r.status == StatusPending {
+				if s.result(name, id).status.isOpen() {
 					return name + "/" + id
 				}
 			}
@@ -194,7 +194,7 @@ type confiner interface {
 // unconfinedWarnings warns in a plan that a user's command would act on the real controller, although its host
 // is only simulated.
 func (s *stepRun) unconfinedWarnings(st Status) []string {
-	if !s.plan.Run.Plan || (st != StatusPlanned && st != StatusPending) {
+	if !st.isOpen() {
 		return nil
 	}
 	hasCommand := slices.ContainsFunc(schema.Fields(s.step.spec.Arguments()), func(f schema.Field) bool {

@@ -112,10 +112,12 @@ func (x *execution) checkHostBeforeChanges(ctx context.Context, plays []PlannedP
 	if len(steps) == 0 {
 		return nil
 	}
-	steps[0].isBeforePlay = true
-	c := earlyCheck{foresight: steps[0].newForesight(steps), plays: plays}
+	first := steps[0]
+	first.isBeforePlay = true // No step is running, so the log has the queries in the name of the host.
+	c := earlyCheck{foresight: first.newForesight(steps), plays: plays}
 	defer c.forget()
-	c.lacksRestart = slices.ContainsFunc(steps, (*stepRun).omitsRestart) && slices.ContainsFunc(steps, (*stepRun).verifiesUse)
+	omitsRestart := slices.ContainsFunc(steps, (*stepRun).omitsRestart)
+	c.lacksRestart = omitsRestart && slices.ContainsFunc(steps, (*stepRun).verifiesUse)
 	doubtful := c.stepsUpToDoubtfulRestart(ctx)
 
 	for i, s := range steps {
@@ -136,8 +138,8 @@ func (x *execution) checkHostBeforeChanges(ctx context.Context, plays []PlannedP
 			return c.restarts // Nothing behind a closed gate is refused.
 		}
 	}
-	isLeftForLater := len(doubtful) > 0 && (c.forecast.UnknownFrom() != "" || slices.ContainsFunc(doubtful, c.waitsForItsPlay))
-	h.areRestartsChecked = !isLeftForLater
+	sawAll := c.forecast.UnknownFrom() == "" && !slices.ContainsFunc(doubtful, c.waitsForItsPlay)
+	h.areRestartsChecked = len(doubtful) == 0 || sawAll
 	return c.restarts
 }
 
@@ -258,10 +260,9 @@ func (s *stepRun) mayCauseRestart() bool {
 
 // isOpaque reports whether a step may cause a restart without saying so, as a command, a plugin or any hook may.
 func (x *execution) isOpaque(step *PlannedStep) bool {
-	isHook := x.FromOverlay != nil && x.FromOverlay(step.ID, step.Action)
 	isPlugin := step.spec.Program != ""
 	actsOnAnyMachine := step.spec.Anywhere && step.spec.Verb != ""
-	return isHook || isPlugin || step.isCommand() || actsOnAnyMachine
+	return x.isFromOverlay(step) || isPlugin || step.isCommand() || actsOnAnyMachine
 }
 
 // hasOpaqueSteps also looks at the steps that run between two plays of a host: in finally, or on other hosts.

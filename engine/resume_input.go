@@ -154,8 +154,7 @@ func (s *loggedStep) result(step *PlannedStep) *stepResult {
 		noticed:   s.noticed,
 		postponed: s.postponed,
 	}
-	succeeded := s.status == StatusOK || s.status == StatusChanged
-	if succeeded && step.spec.Outputs != nil {
+	if s.status.hasSucceeded() && step.spec.Outputs != nil {
 		out.outputs = s.outputs // Outputs that the log lacks stay unknown; they must not look like zero values.
 	}
 	return out

@@ -125,6 +125,11 @@ func (r *Runner) withDefaults() *Runner {
 	return &full
 }
 
+// isFromOverlay reports whether an overlay of the user has inserted a step.
+func (r *Runner) isFromOverlay(step *PlannedStep) bool {
+	return r.FromOverlay != nil && r.FromOverlay(step.ID, step.Action)
+}
+
 // execution is the state of one run.
 type execution struct {
 	*Runner

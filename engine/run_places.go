@@ -270,8 +270,7 @@ func (s *stepRun) changesMade(hosts []string) placeChange {
 // backupBy returns the path of the backup that a step has made on a host, or "". The backups of overlays do not count.
 func (x *execution) backupBy(host string, step *PlannedStep) string {
 	changes := x.changesOf(host, step.ID)
-	isOfOverlay := x.FromOverlay != nil && x.FromOverlay(step.ID, step.Action)
-	if len(changes) == 0 || isOfOverlay || x.ownResult(host, step.ID).status == StatusFailed {
+	if len(changes) == 0 || x.isFromOverlay(step) || x.ownResult(host, step.ID).status == StatusFailed {
 		return ""
 	}
 	return changes[0].Backup

@@ -27,6 +27,12 @@ const (
 	StatusNotRun      Status = "not-run"     // it comes later, the run ended before it, or its play does not include this host
 )
 
+// hasSucceeded reports whether a step with this status has passed, or would in a run.
+func (s Status) hasSucceeded() bool { return s == StatusOK || s == StatusChanged || s == StatusPlanned }
+
+// isOpen reports whether a step of a plan has left something to the run, so that its outputs are not known.
+func (s Status) isOpen() bool { return s == StatusPlanned || s == StatusPending }
+
 // Statuses are the values of a step's status in expressions.
 var Statuses = []string{string(StatusOK), string(StatusChanged), string(StatusSkipped), string(StatusFailed),
 	string(StatusPlanned), string(StatusPending), string(StatusUnreachable), string(StatusNotRun)}
@@ -62,8 +68,7 @@ func (r *stepResult) ended() bool {
 
 // countsOnce reports whether a step that runs once does not have to run on another host.
 func (r *stepResult) countsOnce() bool {
-	succeeded := r.status == StatusOK || r.status == StatusChanged || r.status == StatusPlanned
-	return r.tolerated || succeeded && !r.reverted
+	return r.tolerated || r.status.hasSucceeded() && !r.reverted
 }
 
 // stepValues returns a step's result as expressions see it. A step that did not run has
@@ -71,7 +76,6 @@ func (r *stepResult) countsOnce() bool {
 func stepValues(spec Spec, r *stepResult) map[string]any {
 	m := map[string]any{}
 	logged, isFromLog := r.outputs.(map[string]any)
-	succeeded := r.status == StatusOK || r.status == StatusChanged || r.status == StatusPlanned
 	switch {
 	case r.items != nil: // Each output is a list with one value for each item.
 		for _, item := range r.items {
@@ -82,7 +86,7 @@ func stepValues(spec Spec, r *stepResult) map[string]any {
 		}
 	case isFromLog:
 		m = typedOutputs(logged, reflect.TypeOf(spec.Outputs))
-	case succeeded, r.outputs != nil: // The zero values come first, in case the action has returned no outputs.
+	case r.status.hasSucceeded(), r.outputs != nil: // The zero values come first, in case the action has returned no outputs.
 		for _, outputs := range []any{spec.Outputs, r.outputs} {
 			if fields, ok := language.ValueOf(reflect.ValueOf(outputs)).(map[string]any); ok {
 				maps.Copy(m, fields)

@@ -242,8 +242,7 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 	e.Warnings = res.Warnings
 	e.Findings = res.Findings
 	e.Due = res.Due
-	succeeded := status == StatusOK || status == StatusChanged
-	if succeeded && !s.plan.Run.Plan && s.earlier.verdict != resume.MarkDone {
+	if status.hasSucceeded() && !s.plan.Run.Plan && s.earlier.verdict != resume.MarkDone {
 		s.addOutputs(&e, res)
 	}
 	s.event(e)
@@ -256,7 +255,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 		Play: s.play.Name, Finally: s.inFinally(),
 		Effect: s.step.bound(s.h.name).effect, Object: s.step.spec.Object, Role: s.step.spec.Role,
 
-		FromOverlay: s.FromOverlay != nil && s.FromOverlay(s.step.ID, s.step.Action),
+		FromOverlay: s.isFromOverlay(s.step),
 
 		Status: status, Reason: e.Message,
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: res.Postponed,

@@ -203,7 +203,7 @@ func (d *decider) decideStep(p *Progress, s Step, historyCounts bool) {
 	verdict, answered := withAnswer(verdict, s, given)
 	if answered {
 		d.out.UnusedAnswers = slices.DeleteFunc(d.out.UnusedAnswers, func(other string) bool { return other == name })
-	} else if needsAnswer(s) || verdict == Skip && isPartlyUndone(s) || verdict == Rerun && p.mayCutConnection(s) {
+	} else if p.mustAsk(s, verdict) {
 		verdict = AskUser
 		d.out.Questions = append(d.out.Questions, key)
 	}

@@ -111,6 +111,13 @@ func withAnswer(verdict Verdict, s Step, a answer) (_ Verdict, accepted bool) {
 	return verdict, false // The state of the host says whether a change is done.
 }
 
+// mustAsk reports whether only the user may decide about a step that would otherwise get a verdict.
+func (p *Progress) mustAsk(s Step, verdict Verdict) bool {
+	mayLoseWork := verdict == Skip && isPartlyUndone(s)
+	mayLoop := verdict == Rerun && p.mayCutConnection(s)
+	return needsAnswer(s) || mayLoseWork || mayLoop
+}
+
 // needsAnswer reports whether only the user can find out if a step has had its effect.
 func needsAnswer(s Step) bool { return s.Uncertain && s.Applied && s.ActsEachTime }
 
