@@ -4,7 +4,7 @@ import (
 	"context"
 	"reflect"
 
-	"certbook/engine/internal/places"
+	"certbook/engine/internal/hooks"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -200,9 +200,9 @@ func (s Spec) rollback(a Action) Rollback {
 // Registry maps the names of actions to their descriptions.
 type Registry map[string]Spec
 
-// actionAtPlace describes an action to package places.
-func (r Registry) actionAtPlace(name string) places.Action {
+// actionAtPlace describes an action to package hooks.
+func (r Registry) actionAtPlace(name string) hooks.Action {
 	spec := r[name]
 	onlyJudges := spec.Verb == "" && spec.Load == nil // A plug-in has no verb until it is loaded.
-	return places.Action{Postpones: spec.Postpones, Acts: !onlyJudges && spec.Effect != Waits}
+	return hooks.Action{Postpones: spec.Postpones, Acts: !onlyJudges && spec.Effect != Waits}
 }

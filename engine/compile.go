@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/engine/internal/places"
+	"certbook/engine/internal/hooks"
 	"certbook/engine/internal/secret"
 	"certbook/engine/language"
 	"certbook/schema"
@@ -19,7 +19,7 @@ import (
 // Compiling finds every mistake that can be found without a host, so that none stops a run halfway. It works in
 // this order:
 //
-//  1. The overlays are applied, and their places become ordinary steps (package places).
+//  1. The overlays are applied, and their places become ordinary steps (package hooks).
 //  2. The variables of every host are evaluated (compile_variables.go).
 //  3. Each play gets its hosts and batches (compile_plays.go).
 //  4. Each step is bound to each host of its play (compile_steps.go). To bind a step means to compile its
@@ -70,8 +70,8 @@ func (c Compiler) Compile() (*Plan, error) {
 			return nil, err
 		}
 	}
-	missing := places.Missing(playbook)
-	playbook, placed, err := places.Expand(playbook, c.Registry.actionAtPlace)
+	missing := hooks.Missing(playbook)
+	playbook, placed, err := hooks.Expand(playbook, c.Registry.actionAtPlace)
 	if err != nil {
 		return nil, err
 	}
@@ -106,10 +106,10 @@ func (c Compiler) Compile() (*Plan, error) {
 // builder is the state of one compilation.
 type builder struct {
 	Compiler
-	playbook *schema.Playbook        // Compiler.Playbook with the overlays applied and the places expanded
-	allSteps []schema.Step           // the steps of all its plays
-	placed   map[string]*places.Step // by ID: the steps at places, and those that open the places
-	specs    map[string]Spec         // by step ID; a step whose action is unknown is missing
+	playbook *schema.Playbook       // Compiler.Playbook with the overlays applied and the places expanded
+	allSteps []schema.Step          // the steps of all its plays
+	placed   map[string]*hooks.Step // by ID: the steps at places, and those that open the places
+	specs    map[string]Spec        // by step ID; a step whose action is unknown is missing
 
 	plan   *Plan
 	errs   schema.Diagnostics
@@ -147,7 +147,7 @@ type builder struct {
 	memo        *memo
 }
 
-func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*places.Step) *builder {
+func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*hooks.Step) *builder {
 	readOutsidePlays := map[string]bool{overrulingVariable: true}
 	b := &builder{
 		Compiler: c,

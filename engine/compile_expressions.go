@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/engine/internal/places"
+	"certbook/engine/internal/hooks"
 	"certbook/engine/language"
 	"certbook/schema"
 
@@ -187,7 +187,7 @@ func (b *builder) compileExpression(code string, at language.Places, scope langu
 	e := language.Compile(code, at, scope, &b.errs, options...)
 	b.recordUsage(e, usage)
 	if e != nil {
-		if own, isAtPlace := strings.CutPrefix(code, places.WhenActive+" && "); isAtPlace { // Messages leave out what the place has added.
+		if own, isAtPlace := strings.CutPrefix(code, hooks.WhenActive+" && "); isAtPlace { // Messages leave out what the place has added.
 			e.Text, e.Pos = own, at(len(code)-len(own))
 		}
 		b.expressions[key] = e

@@ -36,7 +36,7 @@
 //
 // The names of the files begin with their subject: action, compile, plan, run, forecast, dry_run, resume and
 // rollback. Those that begin with log define the events, and fold them into the state that reports, resumed runs
-// and rollbacks read. What needs no host and no action is in the packages below internal: forecast, places, recall,
+// and rollbacks read. What needs no host and no action is in the packages below internal: forecast, hooks, recall,
 // resume, doubts and secret. docs/development/architecture.md shows how the stages fit together.
 //
 // # The step loop

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"certbook/engine/internal/places"
+	"certbook/engine/internal/hooks"
 	"certbook/engine/internal/secret"
 	"certbook/engine/language"
 	"certbook/schema"
@@ -171,7 +171,7 @@ type PlannedStep struct {
 	documentID string // the ID by which expressions know the step; ID also names the item
 	workspace  string // the name of its directories on the host
 
-	placed   *places.Step          // nil unless it is at a place, or opens one
+	placed   *hooks.Step           // nil unless it is at a place, or opens one
 	original *originalStep         // in a rollback: the step of the operation that it stands for
 	own      func(*stepRun) Action // returns the action of a step that no document has
 }

@@ -3,7 +3,7 @@ package engine
 import (
 	"slices"
 
-	"certbook/engine/internal/places"
+	"certbook/engine/internal/hooks"
 	"certbook/engine/internal/resume"
 )
 
@@ -18,7 +18,7 @@ func (p *Past) describe(plan *Plan) resume.Operation {
 		if play.runsLast { // Each attempt has its own end.
 			continue
 		}
-		described := resume.Play{Name: play.Name, RollsBackBatch: play.OnFailure == "rollback", NeverEnds: places.PrecedesWholeRun(play.place) || play.guardsLaterPlays()}
+		described := resume.Play{Name: play.Name, RollsBackBatch: play.OnFailure == "rollback", NeverEnds: hooks.PrecedesWholeRun(play.place) || play.guardsLaterPlays()}
 		for _, batch := range play.Batches {
 			var hosts []resume.HostPlay
 			for _, host := range batch {

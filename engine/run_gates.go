@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"certbook/engine/internal/places"
+	"certbook/engine/internal/hooks"
 	"certbook/schema/display"
 )
 
@@ -83,7 +83,7 @@ func (s *stepRun) mustFinishDespite(gate *PlannedStep) bool {
 // isHalfDone reports whether earlier attempts have begun to change a host in a play, and have not finished that.
 func (x *execution) isHalfDone(host string, play PlannedPlay) bool {
 	at := x.plan.past.play(host, play.Name)
-	return (at.OwesFinally || at.HasChanges && at.Revertible) && !places.PrecedesWholeRun(play.place)
+	return (at.OwesFinally || at.HasChanges && at.Revertible) && !hooks.PrecedesWholeRun(play.place)
 }
 
 // passesGate reports whether the step is a gate that holds nothing back, because of [Runner.PassGates]. Certbook's

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/engine/internal/places"
+	"certbook/engine/internal/hooks"
 	"certbook/engine/internal/resume"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -91,7 +91,7 @@ func (o *opener) Check(ctx context.Context, _ Probe) (Result, error) {
 		return Result{}, o.err
 	}
 	switch o.run.step.placed.Place {
-	case places.LookAhead:
+	case hooks.LookAhead:
 		return Result{Outputs: o.run.lookAhead(ctx)}, ctx.Err()
 	case schema.BeforeRun:
 		return o.before(o.run.changesAhead()), nil
@@ -162,7 +162,7 @@ func (s *stepRun) watches(step *PlannedStep, host string) bool {
 	if !place.Watched[step.documentID] || bound == nil || step.On != "" {
 		return false
 	}
-	isForRun := place.Place == places.LookAhead || places.IsForWholeRun(place.Place)
+	isForRun := place.Place == hooks.LookAhead || hooks.IsForWholeRun(place.Place)
 	return bound.effect == Changes || bound.effect == Prepares && isForRun
 }
 
@@ -359,7 +359,7 @@ func (x *execution) ownWork(h *hostState) []*StepReport {
 	belongsToRun := map[string]bool{}
 	for step := range x.plan.allSteps {
 		if step.placed != nil {
-			belongsToRun[step.ID] = places.IsForWholeRun(step.placed.Place)
+			belongsToRun[step.ID] = hooks.IsForWholeRun(step.placed.Place)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(h.reports), func(r *StepReport) bool { return belongsToRun[r.ID] && r.Effect != Changes })

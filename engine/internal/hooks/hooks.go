@@ -1,10 +1,10 @@
-// Package places replaces the hook points of a playbook by ordinary steps, before it is compiled.
+// Package hooks replaces the hook points of a playbook by ordinary steps, before it is compiled.
 //
 // A place is a named point in a playbook, such as before_host, at which overlays can insert steps without knowing the
 // IDs of that playbook. The first step that replaces it is its opener: it finds out whether the run changes anything
 // there, and expressions read its outputs as "change". Copies of the overlays' steps follow, each with the condition
 // change.active. If no overlay uses any place, nothing is added. engine/run_places.go has the action of the openers.
-package places
+package hooks
 
 import (
 	"fmt"
