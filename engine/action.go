@@ -279,4 +279,5 @@ type Cost struct {
 	Stops string        // the service that is down meanwhile
 
 	Restores string // the service that is down until the change is made
+	Delay    string // a sentence that says why it takes longer than usual, or ""
 }

@@ -162,11 +162,15 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 	for _, c := range list {
 		c.text(report.Style{Language: l, Scope: c.readerScope()}, w, now, width)
 	}
-	if len(list) > 0 && !timer {
-		scope := list[0].readerScope()
-		scope.Access = slices.Concat(list[0].memory.Settings.List(), scope.Access)
-		fmt.Fprintf(w, "\n%s\n", display.Wrap(scope.Text(l, display.Message(NoTimer)), width, 0))
+	if len(list) > 0 && !timer && list[0].suitsTimer() {
+		fmt.Fprintf(w, "\n%s\n", display.Wrap(list[0].readerScope().Text(l, display.Message(NoTimer)), width, 0))
 	}
+}
+
+// suitsTimer reports whether a timer with the flags of the last renewal may be suggested. Its overlays may be the
+// reason of a failure, and a timer has no standard input.
+func (c Cluster) suitsTimer() bool {
+	return c.Outcome == engine.OutcomeOK && len(c.Unfinished) == 0 && c.Inventory != "-"
 }
 
 func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
@@ -244,11 +248,11 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		line(label, l.Text(strings.TrimSpace(problem)))
 	}
 	for _, next := range c.Next {
-		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Line(l.Text(next)))
+		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Fix(display.Line(l.Text(next)), width, 16))
 	}
 	if drop := c.commandToDrop(now); drop != "" {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("if retired"), 13),
-			display.Line(l.Say("drop it from the status: %s", drop)))
+			display.Fix(display.Line(l.Say("drop it from the status: %s", drop)), width, 16))
 	}
 }
 

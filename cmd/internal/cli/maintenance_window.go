@@ -9,23 +9,13 @@ import (
 	"certbook/schema/display"
 )
 
-// windowSteps returns the steps of the action maintenance-window, on all hosts.
-func windowSteps(rep *engine.Report) (steps []*engine.StepReport) {
-	for _, host := range rep.Order {
-		for _, step := range rep.Steps[host] {
-			if step.Action == "maintenance-window" {
-				steps = append(steps, step)
-			}
-		}
-	}
-	return steps
-}
-
 // previewedTime returns the time at which a plan has judged a maintenance window, or "" if that was the present.
 func previewedTime(rep *engine.Report) string {
-	for _, step := range windowSteps(rep) {
-		if at, _ := step.PublicOutputs()["preview"].(string); at != "" {
-			return at
+	for _, host := range rep.Order {
+		for _, step := range rep.Steps[host] {
+			if at, _ := step.PublicOutputs()["preview"].(string); at != "" && step.Action == "maintenance-window" {
+				return at
+			}
 		}
 	}
 	return ""
@@ -43,23 +33,17 @@ func withoutPreview(argv []string, at string) []string {
 
 // windowHint tells somebody whose run was postponed by a maintenance window how to get past it.
 func (l job) windowHint(rep result) string {
-	isClosed := func(step *engine.StepReport) bool { return step.Postponed != "" }
-	if l.forTimer || !slices.ContainsFunc(windowSteps(rep.Report), isClosed) {
+	isWindow := func(hold engine.Hold) bool { return !hold.Until.IsZero() }
+	if l.forTimer || !slices.ContainsFunc(rep.Report.Holds(), isWindow) {
 		return ""
 	}
 	style := l.prompts.std.style(l.prompts.std.err, false)
 	if rep.Origin.Resumes != "" || l.expected != nil { // Neither a resume nor a saved plan takes other variables.
-		command := l.commandPastWindow(rep.Origin.Invocation)
+		in := rep.Origin.Invocation
+		earlier := advice.Run(in.Playbook, in.Set...)
+		earlier.Limit = in.Limit
+		command := l.Scope().ForUser().Again(earlier, "ignore_window=true").Command()
 		return display.Labeled(style.Say("if this cannot wait for the window, start the run again:"), style.Text(command), style.Width)
 	}
 	return display.Wrap(style.Say("if this cannot wait for the window, repeat the command with --set ignore_window=true"), style.Width, 0)
-}
-
-// commandPastWindow returns the command that repeats a run with all of its variables, and passes a closed window.
-func (l job) commandPastWindow(earlier *engine.Invocation) string {
-	run := advice.Run(earlier.Playbook, "ignore_window=true")
-	run.Limit = earlier.Limit
-	inherited := l.Scope().SettingsFor(run).Set
-	forOneRun := slices.DeleteFunc(slices.Clone(earlier.Set), func(assignment string) bool { return slices.Contains(inherited, assignment) })
-	return l.Scope().ForUser().Complete(run).WithSettings(advice.Settings{Set: forOneRun}).Command()
 }

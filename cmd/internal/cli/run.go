@@ -154,6 +154,7 @@ func (l job) confirmPlan(ctx context.Context) error {
 		return l.failedPlan(rep, display.Message("the run was not started"))
 	}
 	fmt.Fprintln(std.err)
+	report.Summary(std.err, rep.shownOn(style), style) // The beginning of the plan may have left the screen.
 	yes, err := l.prompts.Confirm(ctx, display.Message("Run this plan?"))
 	if err != nil {
 		return err
@@ -169,7 +170,7 @@ func (l job) confirmPlan(ctx context.Context) error {
 func (l job) failedPlan(rep result, text string) error {
 	err := l.outcome(rep)
 	if exit, ok := errors.AsType[*exitError](err); ok && rep.Outcome != launch.Interrupted {
-		exit.text = rep.withNext(cmp.Or(report.OtherFailures(rep.Report), text))
+		exit.text = cmp.Or(report.OtherFailures(rep.Report), text)
 	}
 	return err
 }
@@ -192,7 +193,7 @@ func (l job) finish(ctx context.Context, rep result) error {
 		}
 	}
 	for _, line := range rep.Unfinished {
-		fmt.Fprintln(std.err, style.Scope.Text(display.English, line))
+		fmt.Fprintln(std.err, display.Fix(style.Scope.Text(display.English, line), style.Width, 2))
 	}
 	copyErr := l.copyCheckpoint(ctx, rep)
 	if outcome := l.outcome(rep); outcome != nil {
@@ -205,7 +206,7 @@ func (l job) finish(ctx context.Context, rep result) error {
 // timer, unless this machine has one.
 func (l job) timerHint(rep result) string {
 	in, style := rep.Origin.Invocation, l.prompts.std.style(l.prompts.std.err, false)
-	if l.forTimer || rep.Origin.Undoes != "" || !rep.Outcome.OK() || style.Width == 0 ||
+	if l.forTimer || in.Inventory == "-" || rep.Origin.Undoes != "" || !rep.Outcome.OK() || style.Width == 0 ||
 		status.Of(rep.Report, in, time.Now()).Run.Renewed == 0 || timer.Installed(timer.Dir) {
 		return ""
 	}

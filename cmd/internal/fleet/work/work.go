@@ -21,6 +21,7 @@ import (
 	"certbook/engine/system"
 	"certbook/playbooks/launch"
 	"certbook/schema"
+	"certbook/schema/advice"
 )
 
 // Cluster is a cluster of a fleet, with its own run directory.
@@ -141,9 +142,9 @@ func failure(err error) fleet.Report {
 	if errors.Is(err, launch.ErrInterrupted) {
 		r.Outcome = fleet.Interrupted
 	}
-	text, _ := schema.Scrub("", err.Error())
-	lines := strings.Split(text, "\nnext: ")
-	r.Reason, r.Next = lines[0], lines[1:]
+	problem, steps := advice.SplitNext(err)
+	r.Reason, _ = schema.Scrub("", problem)
+	r.Next = sentences(steps)
 	return r
 }
 
@@ -165,7 +166,7 @@ func reportOf(r *launch.Result) fleet.Report {
 		failed := failure(r.Err)
 		out.Reason, out.Next = failed.Reason, append(failed.Next, r.Next...)
 	case isHeld:
-		out.Reason = strings.Join(report.NotNow(r.Report, r.Report.Order), "; ")
+		out.Reason = strings.Join(report.HeldBack(r.Report), "; ")
 	case r.Attention:
 		out.Reason, out.Fix = mainFinding(found)
 		out.Reason = cmp.Or(out.Reason, strings.Join(r.Unfinished, "\n"), found.Sentence())
