@@ -86,7 +86,7 @@ func TestOnlyPruneRemovesTheWorkOfOthers(t *testing.T) {
 	s.put("/cert", "theirs")
 	files, err := replaced.Read(t.Context(), s.host, "1")
 	require.NoError(t, err)
-	_, err = replaced.Restore(t.Context(), s.host, files, engine.ReplacedDir+"/2/undo") //nolint:staticcheck // It is the shortest way to a rollback.
+	_, err = replaced.Restore(t.Context(), s.host, files, engine.ReplacedDir+"/2/undo")
 	require.NoError(t, err)
 	s.write("3", "/cert")
 
