@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 
+	"certbook/engine/internal/hooks"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -131,10 +132,7 @@ func argumentsOf(a Action) any {
 
 // effect returns the effect of an action with its arguments.
 func (s Spec) effect(a Action) Effect {
-	if querier, ok := a.(Querier); ok && querier.QueryLine() != "" {
-		return Reads
-	}
-	if _, applies := a.(Applier); !applies {
+	if _, applies := a.(Applier); !applies || queryOf(a) != "" {
 		return Reads
 	}
 	if undoer, ok := a.(Undoer); ok && undoer.Rollback() == NothingToRevert {
@@ -201,3 +199,10 @@ func (s Spec) rollback(a Action) Rollback {
 
 // Registry maps the names of actions to their descriptions.
 type Registry map[string]Spec
+
+// actionAtPlace describes an action to package hooks.
+func (r Registry) actionAtPlace(name string) hooks.Action {
+	spec := r[name]
+	onlyJudges := spec.Verb == "" && spec.Load == nil // A plug-in has no verb until it is loaded.
+	return hooks.Action{Postpones: spec.Postpones, Acts: !onlyJudges && spec.Effect != Waits}
+}

@@ -2,11 +2,12 @@ package engine
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"slices"
 	"time"
 
+	"certbook/engine/internal/hooks"
+	"certbook/engine/internal/secret"
 	"certbook/engine/language"
 	"certbook/schema"
 
@@ -53,7 +54,7 @@ type Plan struct {
 	groups   map[string]any  // the value of "groups" in expressions
 	registry Registry
 	loops    map[string]*PlannedStep // the steps with each, by their ids
-	secrets  *secrets
+	secrets  *secret.Set
 	outputs  map[string]bool // names that expressions select, including outputs of steps
 	past     earlierAttempts
 
@@ -115,6 +116,11 @@ type PlannedPlay struct {
 // Hosts returns the hosts of all batches.
 func (p PlannedPlay) Hosts() []string { return slices.Concat(p.Batches...) }
 
+// hasHost reports whether one of the batches has a host.
+func (p PlannedPlay) hasHost(name string) bool {
+	return slices.ContainsFunc(p.Batches, func(batch []string) bool { return slices.Contains(batch, name) })
+}
+
 // hostsFromBatchOf returns the hosts in the batch of a host and in the later batches. It includes those that
 // earlier attempts have finished.
 func (p PlannedPlay) hostsFromBatchOf(host string) []string {
@@ -165,7 +171,7 @@ type PlannedStep struct {
 	documentID string // the ID by which expressions know the step; ID also names the item
 	workspace  string // the name of its directories on the host
 
-	placed   *placedStep           // nil unless it is at a place, or opens one
+	placed   *hooks.Step           // nil unless it is at a place, or opens one
 	original *originalStep         // in a rollback: the step of the operation that it stands for
 	own      func(*stepRun) Action // returns the action of a step that no document has
 }
@@ -185,14 +191,14 @@ type boundStep struct {
 	repeat    Repeat
 	postponer Action // see HostStep.Action
 
-	startChecker startChecker // the action with the arguments that are known before the run, or nil
+	// These are the action with the arguments that are known before the run. They are nil for most actions.
+	startChecker startChecker
+	stateKeeper  stateKeeper
+	useVerifier  rehearser // see [contract.Description].VerifiesUse
 
-	stateKeeper stateKeeper // It is nil for most actions.
-
-	withoutRestarts func(context.Context, Probe) error // see useVerifier
-
-	mayRestart []string // see Restarter
-	isExcused  bool     // An earlier release has begun the run with arguments that a new run must not have.
+	mayRestart       []string // see Restarter
+	restartsEachTime bool     // see [contract.Description]
+	isExcused        bool     // An earlier release has begun the run with arguments that a new run must not have.
 }
 
 // expressions returns all expressions of the step.

@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"certbook/engine/internal/hooks"
 	"certbook/engine/internal/resume"
 )
 
@@ -17,7 +18,7 @@ func (p *Past) describe(plan *Plan) resume.Operation {
 		if play.runsLast { // Each attempt has its own end.
 			continue
 		}
-		described := resume.Play{Name: play.Name, RollsBackBatch: play.OnFailure == "rollback", NeverEnds: precedesWholeRun(play.place) || play.guardsLaterPlays()}
+		described := resume.Play{Name: play.Name, RollsBackBatch: play.OnFailure == "rollback", NeverEnds: hooks.PrecedesWholeRun(play.place) || play.guardsLaterPlays()}
 		for _, batch := range play.Batches {
 			var hosts []resume.HostPlay
 			for _, host := range batch {
@@ -73,17 +74,19 @@ func (s *PlannedStep) definition(host string) resume.Definition {
 	bound := s.bound(host)
 	onlyWaits := bound.effect == Waits && !s.isCommand()
 	d := resume.Definition{
-		IsCommand:      s.isCommand(),
-		ReadOnly:       bound.effect == Reads || bound.repeat == RepeatAsks || onlyWaits,
-		Prepares:       bound.effect == Prepares,
-		TakesLock:      s.takesLock(),
-		MayPostpone:    s.spec.Postpones || s.isLookup,
-		Idempotent:     bound.repeat == RepeatChecks,
-		ActsEachTime:   bound.repeat == RepeatActs,
-		Once:           s.Once,
-		OnOtherMachine: s.On != "",
-		MayFail:        s.Warns,
-		Name:           s.documentID,
+		IsCommand:        s.isCommand(),
+		ReadOnly:         bound.effect == Reads || bound.repeat == RepeatAsks || onlyWaits,
+		Prepares:         bound.effect == Prepares,
+		TakesLock:        s.takesLock(),
+		MayPostpone:      s.spec.Postpones || s.isLookup,
+		Idempotent:       bound.repeat == RepeatChecks,
+		ActsEachTime:     bound.repeat == RepeatActs,
+		RestartsEachTime: bound.restartsEachTime,
+		IsRoutine:        s.placed != nil || isShipped(s.pos),
+		Once:             s.Once,
+		OnOtherMachine:   s.On != "",
+		MayFail:          s.Warns,
+		Name:             s.documentID,
 	}
 	for _, e := range bound.expressions() {
 		d.Reads = append(d.Reads, e.Steps...)
@@ -116,6 +119,7 @@ func (s *loggedStep) history(step *PlannedStep, host string, reads outputReads) 
 		Failed:     s.failed,
 		Applied:    len(s.toRevert(step, host)) > 0,
 		Uncertain:  s.uncertain,
+		Losses:     s.losses,
 		Reverted:   s.reverted,
 		Postponed:  s.postponed != "",
 		WroteFiles: s.wroteFiles,
@@ -150,8 +154,7 @@ func (s *loggedStep) result(step *PlannedStep) *stepResult {
 		noticed:   s.noticed,
 		postponed: s.postponed,
 	}
-	succeeded := s.status == StatusOK || s.status == StatusChanged
-	if succeeded && step.spec.Outputs != nil {
+	if s.status.hasSucceeded() && step.spec.Outputs != nil {
 		out.outputs = s.outputs // Outputs that the log lacks stay unknown; they must not look like zero values.
 	}
 	return out

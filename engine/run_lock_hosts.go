@@ -245,7 +245,7 @@ func (x *execution) hostsToLock(ctx context.Context) []*hostState {
 	}
 	for _, name := range x.plan.past.finished {
 		if x.hosts[name] == nil {
-			h := newHostState(name)
+			h := x.newHostState(name)
 			x.dial(ctx, h)
 			x.finished = append(x.finished, h)
 			hosts = append(hosts, h)
@@ -315,7 +315,7 @@ func (x *execution) lostLock(h *hostState, err error) error {
 	if first {
 		x.emit(Event{Kind: LockLost, Host: h.name, Error: err.Error()})
 	}
-	return fmt.Errorf("the lock of the host was lost, nothing more is changed there: %w", err)
+	return lostContactError{fmt.Errorf("the lock of the host was lost, nothing more is changed there: %w", err)}
 }
 
 // unlock releases a host's lock, even after an interrupt.

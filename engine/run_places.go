@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine/internal/hooks"
 	"certbook/engine/internal/resume"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -47,15 +48,6 @@ func (c *placeChange) add(host string, spec Spec, changes []Change) {
 			c.Files = appendNew(c.Files, change.Path)
 		}
 	}
-}
-
-func appendNew(list []string, items ...string) []string {
-	for _, item := range items {
-		if !slices.Contains(list, item) {
-			list = append(list, item)
-		}
-	}
-	return list
 }
 
 // placesState is what the places of a run have to know of each other. execution.mu guards it.
@@ -98,8 +90,8 @@ func (o *opener) Check(ctx context.Context, _ Probe) (Result, error) {
 	if o.err != nil {
 		return Result{}, o.err
 	}
-	switch o.run.step.placed.place {
-	case lookAhead:
+	switch o.run.step.placed.Place {
+	case hooks.LookAhead:
 		return Result{Outputs: o.run.lookAhead(ctx)}, ctx.Err()
 	case schema.BeforeRun:
 		return o.before(o.run.changesAhead()), nil
@@ -117,10 +109,10 @@ func (o *opener) before(c placeChange) Result {
 	c.Playbook = s.plan.Name
 	c.Node, c.Kubeadm, c.Stage, c.Down = o.Node, o.Kubeadm, o.Stage, o.Down
 	isRollback := s.undoes != ""
-	c.Emergency = o.Emergency || isRollback || s.changeAt(s.h.name, s.step.placed.beforeRun).Emergency
+	c.Emergency = o.Emergency || isRollback || s.changeAt(s.h.name, s.step.placed.BeforeRun).Emergency
 	c.Active = c.Changing && !c.Emergency
 	res := Result{Outputs: c}
-	if skipped := s.step.placed.holdingUp; c.Changing && c.Emergency && len(skipped) > 0 {
+	if skipped := s.step.placed.HoldingUp; c.Changing && c.Emergency && len(skipped) > 0 {
 		res.Warnings = []string{display.Message("nothing may hold up a recovery or a rollback, so these steps of your overlays are skipped: %s",
 			strings.Join(skipped, ", "))}
 	}
@@ -146,14 +138,42 @@ func (x *execution) changeAt(host, id string) placeChange {
 	return c
 }
 
+// lookAhead returns what the steps that an opener watches would change on its host. A step that changes the host
+// counts as doing so if it cannot be checked: the steps of the site must rather run once too often.
+func (s *stepRun) lookAhead(ctx context.Context) (ahead placeChange) {
+	f := s.newForesight(s.laterSteps())
+	defer f.forget()
+	for _, later := range f.later {
+		counts := s.watches(later.step, s.h.name)
+		if !counts && !later.step.spec.Postpones { // The steps behind a closed gate find that they do not run.
+			continue
+		}
+		isUndecided := f.check(ctx, later) != nil && later.bound().effect == Changes
+		if changes := f.result(later).changes; counts && (isUndecided || len(changes) > 0) {
+			ahead.add(s.h.name, later.step.spec, changes)
+		}
+	}
+	return ahead
+}
+
+// watches reports whether the changes of a step on a host count for the place that this step opens.
+func (s *stepRun) watches(step *PlannedStep, host string) bool {
+	place, bound := s.step.placed, step.bound(host)
+	if !place.Watched[step.documentID] || bound == nil || step.On != "" {
+		return false
+	}
+	isForRun := place.Place == hooks.LookAhead || hooks.IsForWholeRun(place.Place)
+	return bound.effect == Changes || bound.effect == Prepares && isForRun
+}
+
 // changesAhead joins what all hosts have found by looking ahead. It is empty on a host that does not change.
 func (s *stepRun) changesAhead() placeChange {
-	all := placeChange{Changing: s.changeAt(s.h.name, s.step.placed.earlier).Changing}
+	all := placeChange{Changing: s.changeAt(s.h.name, s.step.placed.Earlier).Changing}
 	if !all.Changing {
 		return all
 	}
 	for _, host := range s.play.Hosts() {
-		if c := s.changeAt(host, s.step.placed.earlier); c.Changing {
+		if c := s.changeAt(host, s.step.placed.Earlier); c.Changing {
 			all.Hosts = append(all.Hosts, host)
 			all.Certificates = appendNew(all.Certificates, c.Certificates...)
 			all.Files = appendNew(all.Files, c.Files...)
@@ -166,12 +186,12 @@ func (s *stepRun) changesAhead() placeChange {
 // afterHost returns the output of after_host and always_after_host.
 func (s *stepRun) afterHost() placeChange {
 	c := s.changesMade([]string{s.h.name})
-	c.Changing = c.Changing || s.changeAt(s.h.name, s.step.placed.earlier).Changing
+	c.Changing = c.Changing || s.changeAt(s.h.name, s.step.placed.Earlier).Changing
 	if c.Changing { // The host is named even if its changes have failed, or were rolled back.
 		c.Hosts = []string{s.h.name}
 	}
 	c.Active = c.Changing && !s.postponedUntouched([]PlannedPlay{*s.play}, []string{s.h.name})
-	if s.step.placed.place == schema.AlwaysAfterHost {
+	if s.step.placed.Place == schema.AlwaysAfterHost {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		c.Failed = slices.ContainsFunc(stepsOn(s.h.name, s.play.Steps), func(step *PlannedStep) bool {
@@ -191,7 +211,7 @@ func (x *execution) tellHooksOfFailure(p *PlannedPlay, h *hostState) {
 		return
 	}
 	for _, step := range stepsOn(h.name, p.Finally) {
-		if !step.placed.opens() {
+		if !step.placed.Opens() {
 			continue
 		}
 		if c := x.changeAt(h.name, step.ID); c.Active {
@@ -215,7 +235,7 @@ func (s *stepRun) afterRun() placeChange {
 	c := s.changesMade(hosts)
 	for _, play := range s.plan.Plays {
 		for _, step := range play.Steps {
-			if step.placed.opens() {
+			if step.placed.Opens() {
 				c.Changing = c.Changing || slices.ContainsFunc(hosts, func(host string) bool { return s.changeAt(host, step.ID).Changing })
 			}
 		}
@@ -227,7 +247,7 @@ func (s *stepRun) afterRun() placeChange {
 
 // changesMade returns what the watched steps have changed on some hosts, in all attempts, and what is still in place.
 func (s *stepRun) changesMade(hosts []string) placeChange {
-	before := s.changeAt(s.h.name, s.step.placed.earlier)
+	before := s.changeAt(s.h.name, s.step.placed.Earlier)
 	c := placeChange{Playbook: s.plan.Name, Emergency: before.Emergency}
 	c.Node, c.Kubeadm, c.Stage, c.Down = before.Node, before.Kubeadm, before.Stage, before.Down
 	s.mu.Lock()
@@ -237,7 +257,7 @@ func (s *stepRun) changesMade(hosts []string) placeChange {
 			for _, step := range stepsOn(host, s.plan.Plays[i].Steps) {
 				r := s.ownResult(host, step.ID)
 				hasChanged := r.status == StatusChanged && !r.reverted || r.status == StatusPlanned
-				if hasChanged && s.step.placed.counts(step, host) {
+				if hasChanged && s.watches(step, host) {
 					c.add(host, step.spec, s.changesOf(host, step.ID))
 				}
 				c.Backup = cmp.Or(c.Backup, s.backupBy(host, step))
@@ -250,8 +270,7 @@ func (s *stepRun) changesMade(hosts []string) placeChange {
 // backupBy returns the path of the backup that a step has made on a host, or "". The backups of overlays do not count.
 func (x *execution) backupBy(host string, step *PlannedStep) string {
 	changes := x.changesOf(host, step.ID)
-	isOfOverlay := x.FromOverlay != nil && x.FromOverlay(step.ID, step.Action)
-	if len(changes) == 0 || isOfOverlay || x.ownResult(host, step.ID).status == StatusFailed {
+	if len(changes) == 0 || x.isFromOverlay(step) || x.ownResult(host, step.ID).status == StatusFailed {
 		return ""
 	}
 	return changes[0].Backup
@@ -340,7 +359,7 @@ func (x *execution) ownWork(h *hostState) []*StepReport {
 	belongsToRun := map[string]bool{}
 	for step := range x.plan.allSteps {
 		if step.placed != nil {
-			belongsToRun[step.ID] = isForWholeRun(step.placed.place)
+			belongsToRun[step.ID] = hooks.IsForWholeRun(step.placed.Place)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(h.reports), func(r *StepReport) bool { return belongsToRun[r.ID] && r.Effect != Changes })
@@ -354,8 +373,8 @@ func (s *stepRun) cleanupSteps() []string {
 	}
 	var ids []string
 	for _, step := range stepsOn(s.h.name, s.play.Finally) {
-		isAtPlace := step.placed != nil && step.placed.place == schema.AlwaysAfterHost
-		if isAtPlace && !step.placed.opens() && step.Off == "" {
+		isAtPlace := step.placed != nil && step.placed.Place == schema.AlwaysAfterHost
+		if isAtPlace && !step.placed.Opens() && step.Off == "" {
 			ids = append(ids, step.ID)
 		}
 	}

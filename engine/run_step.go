@@ -15,7 +15,7 @@ import (
 	"certbook/schema/display"
 )
 
-// This file decides whether a step runs, and records how it has ended. run_step_apply.go runs its action.
+// This file decides whether a step runs, and records how it has ended. run_loop.go runs its action.
 
 // stepRun is one step on one host.
 type stepRun struct {
@@ -39,8 +39,13 @@ type stepRun struct {
 	dirtyBefore bool // The host was dirty before the step.
 	undoing     bool // The Revert of its action is being called.
 	reverting   bool // The step is being rolled back together with its play.
-	isForeseen  bool // The step is only asked what it would do, long before its turn.
+
+	isAhead      bool // The step is only asked what it would do, before its turn; see forecast.go.
+	isBeforePlay bool // No other step asks that, but the check before the first change.
 }
+
+// bound returns the step as it is bound to its host.
+func (s *stepRun) bound() *boundStep { return s.step.bound(s.h.name) }
 
 // step runs one step on one host.
 func (x *execution) step(ctx context.Context, p *PlannedPlay, step *PlannedStep, h *hostState) {
@@ -146,7 +151,7 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 // whySkipped says why the condition of the step is false.
 func (s *stepRun) whySkipped(when *language.Expression) string {
 	if s.isAtIdlePlace() {
-		return "the steps at " + s.step.placed.place + " have nothing to do here"
+		return "the steps at " + s.step.placed.Place + " have nothing to do here"
 	}
 	return "condition is false: " + when.Text
 }
@@ -154,7 +159,7 @@ func (s *stepRun) whySkipped(when *language.Expression) string {
 // isAtIdlePlace reports whether the step is at a place where nothing changes on this host.
 func (s *stepRun) isAtIdlePlace() bool {
 	at := s.step.placed
-	return at != nil && !at.opens() && !s.changeAt(s.h.name, at.opener).Active
+	return at != nil && !at.Opens() && !s.changeAt(s.h.name, at.Opener).Active
 }
 
 // newAction returns the step's action with the values of its arguments.
@@ -174,23 +179,13 @@ func (s *stepRun) actionIn(run string) (Action, error) {
 	if err := s.checkLostOutputs(exprs...); err != nil {
 		return nil, err
 	}
-	action, err := s.step.action(run, s.h.name, s.values(exprs...), s.secrets, s.explainExpression)
-	if p, ok := action.(predictor); ok {
-		p.SeeLaterSteps(s.laterActions)
-	}
-	if ignorer, ok := action.(leftoverIgnorer); ok {
-		isRetry := s.intent != nil
-		if isRetry || s.plan.past.step(s.h.name, s.step.ID).unverified {
-			ignorer.IgnoreLeftovers()
-		}
-	}
-	return action, err
+	return s.step.action(run, s.h.name, s.values(exprs...), s.secrets, s.explainExpression)
 }
 
 // event emits an event of the step.
 func (s *stepRun) event(e Event) {
 	e.Host = s.h.name
-	if s.isForeseen { // With the name of the step, a resumed run would conclude that its play had begun.
+	if s.isBeforePlay { // With the name of the step, a resumed run would conclude that its play had begun.
 		s.emit(e)
 		return
 	}
@@ -223,7 +218,7 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 	e.Guards = cmp.Or(e.Guards, string(s.step.guarding))
 	if res.Postponed != "" {
 		e.Message, e.Until = postponedPrefix+res.Postponed, res.Until
-		if s.step.placed.opens() { // A resumed run passes a closed gate on to the next host in this step.
+		if s.step.placed.Opens() { // A resumed run passes a closed gate on to the next host in this step.
 			e.Guards = string(restOfRun)
 		}
 		s.h.isHeldBack = true
@@ -233,10 +228,7 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 	if !res.Due.IsZero() {
 		s.h.due = res.Due
 	}
-	if p, ok := s.action.(printer); ok {
-		e.Printed = strings.TrimRight(strings.ReplaceAll(p.Printed(), "\r\n", "\n"), "\n")
-	}
-	s.recordUnknownFiles(status, e.Changes)
+	e.Printed = strings.TrimRight(strings.ReplaceAll(descriptionOf(s.action).Printed, "\r\n", "\n"), "\n")
 	report := s.newReport(status, e, res)
 	s.h.reports = append(s.h.reports, report)
 
@@ -250,8 +242,7 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 	e.Warnings = res.Warnings
 	e.Findings = res.Findings
 	e.Due = res.Due
-	succeeded := status == StatusOK || status == StatusChanged
-	if succeeded && !s.plan.Run.Plan && s.earlier.verdict != resume.MarkDone {
+	if status.hasSucceeded() && !s.plan.Run.Plan && s.earlier.verdict != resume.MarkDone {
 		s.addOutputs(&e, res)
 	}
 	s.event(e)
@@ -264,7 +255,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 		Play: s.play.Name, Finally: s.inFinally(),
 		Effect: s.step.bound(s.h.name).effect, Object: s.step.spec.Object, Role: s.step.spec.Role,
 
-		FromOverlay: s.FromOverlay != nil && s.FromOverlay(s.step.ID, s.step.Action),
+		FromOverlay: s.isFromOverlay(s.step),
 
 		Status: status, Reason: e.Message,
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: res.Postponed,
@@ -308,4 +299,16 @@ func (s *stepRun) addOutputs(e *Event, res Result) {
 		maps.DeleteFunc(e.Outputs, func(name string, _ any) bool { return !s.plan.outputs[name] })
 	}
 	logUnknownOutputs(e.Outputs, res.Unknown)
+}
+
+// withNew returns a list with those texts that it does not have yet. It does not change the list.
+func withNew(list, texts []string) []string { return appendNew(slices.Clip(list), texts...) }
+
+func appendNew(list []string, items ...string) []string {
+	for _, item := range items {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
+		}
+	}
+	return list
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/kube/kubeconfig"
@@ -41,15 +42,6 @@ func needsSecret(src string) error {
 	return display.Errorf("%s contains a private key, a token or a password; to copy it to another machine, set secret: true, and keep a copy on the controller below certbook-exchange/", src)
 }
 
-// Refusal lets a plan check a copy between two machines, although its condition is not known yet.
-func (a *CopyFile) Refusal(ctx context.Context, p engine.Probe) error {
-	if a.From == a.To {
-		return nil
-	}
-	_, err := a.Check(ctx, p)
-	return err
-}
-
 // refuseSource marks an error about the source for a plan, unless it is marked already.
 func (a *CopyFile) refuseSource(err error) error {
 	var marked interface{ DependsOn() []string }
@@ -58,6 +50,17 @@ func (a *CopyFile) refuseSource(err error) error {
 	}
 	certificate := strings.TrimSuffix(a.Src, ".key") + ".crt" // A renewal names only the certificate, and writes its key too.
 	return refusal.Of(err, a.Src, certificate)
+}
+
+// refusePlannedDirectory returns an error if an earlier step of a plan would make src a directory, as a backup does.
+// Only other arguments can mend that.
+func (a *CopyFile) refusePlannedDirectory(ctx context.Context, p engine.Probe) error {
+	files, _ := p.ReadFiles(ctx, record.Pattern(a.Src)) // The caller has the error.
+	if len(files) == 0 || !files[0].Pending || !files[0].Mode.IsDir() {
+		return nil
+	}
+	return refusal.Of(display.Errorf("src: %s will be a directory, and copy-file copies one file; "+
+		"pack it with tar first, as the example fetch-backup does", a.Src))
 }
 
 // checkDest refuses a dest that would become another path than its author has meant.
@@ -122,6 +125,3 @@ func (a *CopyFile) Rehearse(ctx context.Context, p engine.Probe) error {
 	}
 	return err
 }
-
-// IsOptional tells a plan whether the step succeeds even if a copy fails.
-func (a *CopyFile) IsOptional() bool { return a.Optional }

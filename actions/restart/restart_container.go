@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/optional"
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
@@ -17,6 +16,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -131,12 +131,13 @@ Give the play serial: 1. The plan warns if etcd could lose its quorum without th
 }
 
 var (
-	_ engine.Follower       = (*RestartContainer)(nil)
-	_ engine.Restarter      = (*RestartContainer)(nil)
-	_ engine.Restorer       = (*RestartContainer)(nil)
-	_ engine.Validator      = (*RestartContainer)(nil)
-	_ optional.StartChecker = (*RestartContainer)(nil)
-	_ quorum.Waiter         = (*RestartContainer)(nil)
+	_ engine.Follower     = (*RestartContainer)(nil)
+	_ engine.Restarter    = (*RestartContainer)(nil)
+	_ engine.Restorer     = (*RestartContainer)(nil)
+	_ engine.Validator    = (*RestartContainer)(nil)
+	_ contract.Describer  = (*RestartContainer)(nil)
+	_ startinputs.Checker = (*RestartContainer)(nil)
+	_ quorum.Waiter       = (*RestartContainer)(nil)
 )
 
 // Follow implements engine.Follower.
@@ -150,6 +151,12 @@ func (a *RestartContainer) Awaits() []string {
 		return nil
 	}
 	return a.Components
+}
+
+// Describe tells the engine whether a resumed run can see that the restart has happened.
+// Without force, the age of a container shows that.
+func (a *RestartContainer) Describe() contract.Description {
+	return contract.Description{RestartsEachTime: a.Force}
 }
 
 // MayRestart implements engine.Restarter.

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/hostio/optional"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -78,11 +79,12 @@ kubelet keeps exiting, the step fails within 30 seconds and quotes its log.`,
 }
 
 var (
-	_ engine.Follower       = (*RestartService)(nil)
-	_ engine.Restarter      = (*RestartService)(nil)
-	_ engine.Validator      = (*RestartService)(nil)
-	_ optional.StartChecker = (*RestartService)(nil)
-	_ optional.StateKeeper  = (*RestartService)(nil)
+	_ engine.Follower                    = (*RestartService)(nil)
+	_ engine.Restarter                   = (*RestartService)(nil)
+	_ engine.Validator                   = (*RestartService)(nil)
+	_ contract.Describer                 = (*RestartService)(nil)
+	_ startinputs.Checker                = (*RestartService)(nil)
+	_ contract.StateKeeper[engine.Probe] = (*RestartService)(nil)
 )
 
 // Follow implements engine.Follower.
@@ -150,6 +152,12 @@ func (a *RestartService) notFound(ctx context.Context, p engine.Probe) error {
 		list = append(list[:limit], "...")
 	}
 	return display.Errorf("no unit %q on this host; existing units: %s", a.Name, strings.Join(list, ", "))
+}
+
+// Describe tells the engine whether a resumed run can see that the restart has happened.
+// A reload leaves no trace unless the step sees it end.
+func (a *RestartService) Describe() contract.Description {
+	return contract.Description{RestartsEachTime: len(a.Reads) == 0 || a.Force || a.Reload}
 }
 
 // MayRestart implements engine.Restarter.

@@ -5,16 +5,43 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"certbook/engine"
+	"certbook/internal/contract"
+
+	"github.com/stretchr/testify/require"
 )
 
 // restartAction sets a key. It is refused where the key "broken" is set, and its preparation is the command "pull".
-type restartAction struct{ setAction }
+type restartAction struct {
+	setAction
+	Omit   bool `yaml:"omit" doc:"it restarts nothing"`
+	Always bool `yaml:"always" doc:"it cannot tell whether it has restarted"`
+}
 
-func (a *restartAction) MayRestart() []string                           { return []string{a.Key} }
-func (a *restartAction) MayNotStart(context.Context, engine.Probe) bool { return true }
+func (a *restartAction) Describe() contract.Description {
+	return contract.Description{RestartsEachTime: a.Always}
+}
+
+func (a *restartAction) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	if a.Omit {
+		return engine.Result{}, nil
+	}
+	return a.setAction.Check(ctx, p)
+}
+
+func (a *restartAction) MayRestart() []string {
+	if a.Omit {
+		return nil
+	}
+	return []string{a.Key}
+}
+
+func (a *restartAction) Follow() {}
+
+func (a *restartAction) MayNotStart(ctx context.Context, p engine.Probe) bool {
+	_, err := p.Query(ctx, engine.Command{Argv: []string{"get", "quick-look"}})
+	return err == nil
+}
 
 func (a *restartAction) CheckStart(
 	ctx context.Context, p engine.Probe, _ []engine.Change,
