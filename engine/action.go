@@ -25,8 +25,8 @@ import (
 // A duration for which the action waits has the tag waits, with how often it may do so in one try. The default timeout
 // of the step grows by that much. An action that waits once for each item of a list names a generous number.
 //
-// This file has every optional interface that the engine asks for. A misspelled method would never be called, so an
-// action asserts the interfaces that it implements.
+// This file names every optional interface that the engine asks for. Those for Certbook's own actions are declared in
+// the package internal/contract. A misspelled method would never be called, so an action asserts its interfaces.
 type Action interface {
 	// Check compares the host with the desired state. It only gets a Probe and changes
 	// nothing. If the Result has no Changes, nothing needs to be done. An action

@@ -3,13 +3,16 @@
 //
 // # From the start of a run to its first change
 //
+// The command line shows a dry run, and asks (cmd/internal/cli/run.go). Then playbooks/launch/run.go creates the audit
+// log, and calls this package:
+//
 //  1. [Compiler.Compile] checks every step for every host, and connects to none (compile.go).
 //  2. [Runner.Run] logs the start, connects to all hosts, and locks them in the order of their names (run.go).
 //  3. The plays run in order, batch by batch (run_play.go). Before each play that does more than read, the engine
 //     looks ahead on every host that is still unchanged. It refuses a restart that would fail, and prepares the
 //     others (forecast_refusals.go).
 //  4. A step is skipped if it is disabled, a gate holds it back, or its condition is false (run_step.go).
-//  5. Otherwise its action is checked. If that finds changes, the engine checks their restarts once more, logs its
+//  5. Otherwise its action is checked. If that finds changes, the engine checks their restarts, logs its
 //     intent, and calls Apply (run_loop.go). Each command and each write first confirms the lock (run_recorder.go).
 //
 // # Writing an action

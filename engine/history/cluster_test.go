@@ -25,7 +25,8 @@ func TestRunWithMovedInventoryFinishesAnEarlierOne(t *testing.T) {
 	before := &engine.Invocation{Playbook: "renew", Inventory: filepath.Join(string(d), "gone.yaml")}
 	after := &engine.Invocation{Playbook: "renew", Inventory: "/moved.yaml"}
 	change := stepEvent(engine.StepIntent, "m1", "copy")
-	d.write(t, id(1), engine.Origin{Playbook: "renew", Invocation: before}, []string{"m1"}, change)
+	d.write(t, id(1), engine.Origin{Playbook: "renew", Invocation: before}, []string{"m1"},
+		change, finished("m1", engine.OutcomePartial), runFinished(engine.OutcomePartial))
 	d.write(t, id(2), engine.Origin{Playbook: "renew", Invocation: after}, []string{"m1"},
 		change, finished("m1", engine.OutcomeOK), runFinished(engine.OutcomeOK))
 	all, _ := d.Runs()

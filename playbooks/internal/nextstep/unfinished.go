@@ -32,11 +32,11 @@ func OpenInBrief(found status.Cluster) []string {
 // AfterEdit returns the error for an operation that cannot be resumed. If the user has edited one of its files, perhaps
 // to fix the failure, the error has the command for a new run.
 func (a Adviser) AfterEdit(err error, operation history.Operation) error {
-	var cause interface {
+	type changedDocuments interface {
 		error
 		ChangedDocuments()
 	}
-	if !errors.As(err, &cause) {
+	if _, isEdited := errors.AsType[changedDocuments](err); !isEdited {
 		return err
 	}
 	logged := history.KeyOf(operation.Last().Origin.Invocation)
