@@ -39,8 +39,8 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	}
 	operation := runs.Operation(run)
 	g := Stopped{Operation: operation, Halfway: operation.Unfinished()}.goal(scope)
-	if rep.IsDeclined() && g.finish.Verb == advice.VerbRun { // Nothing but the user's answer has held it back.
-		g.finish.Text = display.Message("try again")
+	if rep.IsDeclined() { // Nothing but the user's answer has held it back.
+		g.finish.Text = display.Message("to continue")
 	}
 	g.needsFix = (g.needsFix || rep.Outcome == engine.OutcomeUnchanged) && !rep.IsWaiting()
 	_, failed := failedStepIn(rep)
@@ -122,6 +122,9 @@ func (s Stopped) goal(scope advice.Scope) goal {
 		g.finish = again(in, scope).After(display.Message("try again"))
 	case g.finish.HasCommand():
 		g.finish.Text = display.Message("finish the run")
+		if last.Waits {
+			g.finish.Text = display.Message("when nothing holds it back any more, finish the run")
+		}
 		g.instead = s.alternativeToResume(scope)
 	default:
 		g.finish, g.instead, g.needsFix = s.newRun(scope), s.Undo(scope), false

@@ -55,7 +55,7 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 // topics returns all that needs attention in the cluster.
 func (c Cluster) topics() []news.Topic {
 	list := news.OfFaults(c.Faults, notify.Findings)
-	if c.Outcome == engine.OutcomeOK { // The message about a failure has these anyway.
+	if c.Outcome == engine.OutcomeOK || c.Waits { // The message about a failure has these anyway.
 		for _, u := range c.Unfinished {
 			list = append(list, news.Topic{Key: "unfinished: " + u.Run, About: notify.Findings})
 		}

@@ -3,11 +3,13 @@ package history
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"certbook/engine"
+	"certbook/schema"
 )
 
 // Key says which cluster a run belongs to. Two runs are of the same cluster if they have the same key, or if both keys
@@ -64,10 +66,31 @@ func (all Runs) Join(c Cluster) {
 // Cluster returns the keys of the run's cluster. Its log must say how it was started.
 func (r *Run) Cluster() Cluster { return slices.Concat(r.joined, ClusterOf(r.Origin.Invocation)) }
 
-// Inventory returns the run's inventory, or the present one of its cluster if that file was moved.
+// Inventory returns the run's inventory. If that file was moved, or has other content by now, it returns the one
+// that has last led to its cluster.
 func (r *Run) Inventory() string {
-	if KeyOf(r.Origin.Invocation).IsGone() {
-		return r.Cluster()[0].Inventory
+	logged, present := KeyOf(r.Origin.Invocation), r.Cluster()[0].Inventory
+	if logged.IsGone() || filepath.IsAbs(present) && r.IsEdited(logged.Inventory) {
+		return present
 	}
-	return r.Origin.Invocation.Inventory
+	return logged.Inventory
+}
+
+// IsEdited reports whether a playbook, overlay, file of variables or inventory of the run has other content by now.
+// It is false if that cannot be told, as for an inventory of another program, whose hash also covers further files.
+func (r *Run) IsEdited(file string) bool {
+	names := slices.Collect(maps.Keys(r.Origin.Documents)) // They are as they were typed, and may be relative.
+	hasHash := slices.ContainsFunc(names, func(name string) bool { return filepath.Base(name) == filepath.Base(file) })
+	if !hasHash || !filepath.IsAbs(file) {
+		return false
+	}
+	src, err := schema.ReadSource(file)
+	if err != nil {
+		return false
+	}
+	src.Data = schema.PlainText(src.Data)
+	if file == r.Origin.Invocation.Inventory {
+		_, err = schema.ParseInventory(src)
+	}
+	return err == nil && !slices.Contains(slices.Collect(maps.Values(r.Origin.Documents)), src.SHA256())
 }

@@ -136,7 +136,7 @@ func (r *Run) CheckDocuments(documents map[string]string, _ string) error {
 		if slices.Contains(original, documents[name]) {
 			continue
 		}
-		if file, shipped := strings.CutPrefix(name, "<"); shipped {
+		if file, shipped := strings.CutPrefix(name, "<"); shipped && strings.HasSuffix(file, ".yaml>") {
 			name = fmt.Sprintf("the built-in playbook %s of certbook %s", strings.TrimSuffix(file, ".yaml>"), release.Name(r.Origin.Version))
 		}
 		changed = append(changed, name)

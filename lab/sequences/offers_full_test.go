@@ -272,11 +272,16 @@ func TestInventoryLeadsToAnotherCluster(t *testing.T) {
 			require.Contains(t, east.certbook("certbook resume -i "+east.inventory).output, "resuming run "+unfinished)
 			west.must("certbook run check --break-lock --cluster west" + west.hosts)
 
-			east.shell(east.box.Dir, `cp "$1" inventory.yaml`, west.inventory)
+			east.shell(east.box.Dir, `cp inventory.yaml east.yaml; cp "$1" inventory.yaml`, west.inventory)
 			west.must("certbook run --cluster west -i " + east.inventory)
 			status := west.certbook("certbook status").output
 			require.Contains(t, status, "now leads to another cluster")
 			require.NotContains(t, status, "--cluster east")
+
+			own := filepath.Join(east.box.Dir, "east.yaml")
+			east.certbook("certbook check -i " + own)
+			require.Contains(t, east.certbook("certbook status").output, " -i "+own+"\n")
+			require.NotContains(t, east.certbook("certbook status").output, "-i "+east.inventory+" -f")
 		})
 	}
 }

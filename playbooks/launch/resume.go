@@ -44,7 +44,7 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	}
 	fmt.Fprintf(o.Notices, "resuming run %s of %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook))
 	j.docs.Playbook = past.Playbook(j.docs.Playbook)
-	in := withMovedInventory(run.Origin.Invocation, j.origin.Invocation)
+	in := withMovedInventory(run, j.origin.Invocation)
 	j.origin = engine.Origin{Invocation: in, Resumes: run.ID, Displaces: run.Origin.Displaces}
 	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, firstAttempt: past.Operation.First().ID, done: past.Done}
 	j.earlier.wasUnattended = c.wasUnattended(j.earlier.firstAttempt)
@@ -62,9 +62,12 @@ func (c *Cluster) lastStopped(ctx context.Context) string {
 	return ""
 }
 
-// withMovedInventory returns the flags of an earlier run. If its inventory no longer exists, they have the present one.
-func withMovedInventory(earlier, present *engine.Invocation) *engine.Invocation {
-	if !history.KeyOf(earlier).IsGone() || !filepath.IsAbs(present.Inventory) {
+// withMovedInventory returns the flags of an earlier run. If its inventory no longer exists, or may lead to another
+// cluster by now, they have the present one.
+func withMovedInventory(run *history.Run, present *engine.Invocation) *engine.Invocation {
+	earlier := run.Origin.Invocation
+	isOutdated := history.KeyOf(earlier).IsGone() || run.IsEdited(earlier.Inventory)
+	if !isOutdated || !filepath.IsAbs(present.Inventory) {
 		return earlier
 	}
 	moved := *earlier

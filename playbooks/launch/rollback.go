@@ -43,7 +43,7 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 		return nil, err
 	}
 	// The status knows the cluster by the inventories of that run.
-	then := withMovedInventory(last.Origin.Invocation, j.origin.Invocation)
+	then := withMovedInventory(last, j.origin.Invocation)
 	j.origin.Invocation.Inventory = then.Inventory
 	j.origin.Invocation.MoreInventories = then.MoreInventories
 	j.origin.Undoes = past.Run.ID

@@ -179,3 +179,14 @@ func TestHeldBackWorkOutlastsIdleTimer(t *testing.T) {
 		}
 	}
 }
+
+// TestRunThatWaitsHalfwayIsReported has an approval that is missing for the second host.
+func TestRunThatWaitsHalfwayIsReported(t *testing.T) {
+	t.Parallel()
+	r := row{newSite(t), "approval", "before_host"}
+	r.write("note.yaml", playbook)
+	r.insert(strings.ReplaceAll(kinds["approval"], "OPEN", `host.name == "m1"`))
+	sent, channel := clitest.NotifyChannel(t)
+	r.run("run --yes --notify " + channel + documents)
+	require.Regexp(t, `it is not approved.*when nothing holds it back any more, finish the run: certbook resume`, nodetest.Text(t, sent))
+}
