@@ -56,7 +56,10 @@ func (c *Cluster) adviseAboutInventory(later records) {
 	case c.memory.isGone:
 		c.Next = append(c.Next, display.Message("its inventory no longer exists, so give -i the new path"))
 	case c.memory.isTaken:
-		c.Next = []string{display.Message("its inventory now leads to another cluster; put the right one back, and check the cluster with it")}
+		scope := c.scope()
+		scope.Cluster = "" // Pasted too early, that flag would give the other cluster this name.
+		putBack := display.Message("its inventory now leads to another cluster; put the right one back, then check it")
+		c.Next = []string{scope.Complete(advice.Run(advice.CheckOnly)).After(putBack).String()}
 		if isStored {
 			c.Next = append(c.Next, display.Message("or, if there is no such cluster: %s", remove))
 		}
