@@ -50,7 +50,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	leavesNothing := rep.Outcome == engine.OutcomeUnchanged || rep.Outcome == engine.OutcomeReverted
 	isLockedOut := engine.IsLocked(rep.Err) || errors.As(rep.Err, new(*engine.AbandonedError))
 	gateRefused := failed != nil && actions.RoleOf(failed.Action) == engine.RoleGuardsHealth
-	isAtUsersGate := rep.IsWaiting() && (g.hookFailed || isOwnPlaybook(origin.Invocation))
+	isAtUsersGate := rep.IsWaiting() && failed != nil && failed.Gate && (g.hookFailed || isOwnPlaybook(origin.Invocation))
 	errorSaysWhatToDo := rep.AttentionOnly && !rep.IsDeclined() && !isAtUsersGate || isLockedOut
 	var mistake interface{ NeedsEdit() }
 	switch wayOut := wayOutOf(rep.Err); {

@@ -73,14 +73,14 @@ plays:
 func TestPruneOnFullDisks(t *testing.T) {
 	for _, isOnSameDisk := range []bool{false, true} {
 		root, runs := t.TempDir(), t.TempDir()
-		clitest.MountTmpfs(t, root, "size=1m,mode=700")
+		clitest.MountTmpfs(t, root, "size=20m,mode=700")
 		if isOnSameDisk {
 			runs = filepath.Join(root, "runs")
 		}
 		backups := filepath.Join(root, "var/backups/certbook")
 		playbook := filepath.Join(t.TempDir(), "backup.yaml")
 		require.NoError(t, os.WriteFile(playbook, []byte(`{version: 1, name: backup, plays: [{name: one, hosts: all, steps: [
-  {id: backup, action: backup-dir, with: {src: /data, dest: '/var/backups/certbook/${run.id}'}}]}]}`), 0o600))
+  {id: backup, action: backup-dir, with: {src: /data, dest: /var/backups/certbook}}]}]}`), 0o600))
 		require.NoError(t, os.Mkdir(filepath.Join(root, "data"), 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(root, "data/file"), make([]byte, 200<<10), 0o600))
 		flags := []string{"--root", root, "--yes", "--run-dir", runs}
@@ -88,7 +88,7 @@ func TestPruneOnFullDisks(t *testing.T) {
 			code, _, stderr := clitest.Certbook(t, append([]string{"run", playbook}, flags...)...)
 			require.Zero(t, code, stderr)
 		}
-		require.Error(t, os.WriteFile(filepath.Join(root, "filler"), make([]byte, 1<<20), 0o600))
+		require.Error(t, os.WriteFile(filepath.Join(root, "filler"), make([]byte, 20<<20), 0o600))
 
 		code, _, stderr := clitest.Certbook(t, append([]string{"prune", "--set", "keep_backups=1"}, flags...)...)
 		require.Zero(t, code, stderr)

@@ -4,8 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/gate"
+	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -35,12 +37,15 @@ func FindOverdue(rep, read *engine.Report) {
 		overdue.Cure = display.Message("do what the run asks for, and start it again")
 	}
 	now := time.Now()
+	// The user has chosen not to renew the others yet, so no gate holds them back.
+	isNotDue := func(c certs.Certificate) bool { return c.State != string(kube.Due) && c.State != string(kube.Expired) }
 	for _, found := range overview.New(read, now).Hosts {
 		host := rep.Hosts[found.Host]
 		if host == nil || found.Expiry == nil || hasUrgentFinding(host) {
 			continue
 		}
-		if names, _ := found.Expiry.TooLateAt(now.Add(lastDays)); names != nil {
+		due := certs.Expiry{Certificates: slices.DeleteFunc(slices.Clone(found.Expiry.Certificates), isNotDue)}
+		if names, _ := due.TooLateAt(now.Add(lastDays)); names != nil {
 			host.Findings = append(slices.Clip(host.Findings), overdue)
 		}
 	}
