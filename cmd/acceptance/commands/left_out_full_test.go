@@ -24,7 +24,7 @@ func TestLimitedRunSpeaksOfTheCluster(t *testing.T) {
 		return stdout
 	}
 	metrics := filepath.Join(t.TempDir(), "certbook.prom")
-	const stillDue = "m2, m3: certificates are due to be renewed"
+	const stillDue = "m3: certificates are due to be renewed" // Shortly after midnight, m2 has another date and its own line.
 
 	show(3, "check", "-i", s.Inventory)
 	require.DirExists(t, filepath.Join(s.Runs, ".status"))
