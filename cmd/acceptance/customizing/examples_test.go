@@ -200,7 +200,7 @@ func TestCustomizationsOfHSM(t *testing.T) {
 	require.Contains(t, out, "  step sign (on controller), depending on step requests\n")
 	code, out, _ = runWithExamples(t, s, "run", "--yes")
 	require.Equal(t, 1, code)
-	require.Contains(t, out, "m1: sign on controller: sh -s "+requests+"/m1 ")
+	require.Contains(t, out, "m1: sign on controller: sh ...: exit status")
 	require.Equal(t, old, nodetest.Text(t, pki+"/apiserver.crt"))
 
 	nodetest.Put(t, hsm+"/pin", "1234", 0o600)
