@@ -50,7 +50,8 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	leavesNothing := rep.Outcome == engine.OutcomeUnchanged || rep.Outcome == engine.OutcomeReverted
 	isLockedOut := engine.IsLocked(rep.Err) || errors.As(rep.Err, new(*engine.AbandonedError))
 	gateRefused := failed != nil && actions.RoleOf(failed.Action) == engine.RoleGuardsHealth
-	isAtUsersGate := rep.IsWaiting() && failed != nil && failed.Gate && (g.hookFailed || isOwnPlaybook(origin.Invocation))
+	isAtGate := rep.IsWaiting() && failed != nil && failed.Gate
+	isAtUsersGate := isAtGate && (g.hookFailed || isOwnPlaybook(origin.Invocation))
 	errorSaysWhatToDo := rep.AttentionOnly && !rep.IsDeclined() && !isAtUsersGate || isLockedOut
 	var mistake interface{ NeedsEdit() }
 	switch wayOut := wayOutOf(rep.Err); {
@@ -135,7 +136,9 @@ func (s Stopped) goal(scope advice.Scope) goal {
 // isHeldBack reports whether a gate has ended a run, and only a new run can do the rest.
 func (s Stopped) isHeldBack() bool {
 	last := s.Last()
-	return !s.Halfway && (last.Postponed && last.Outcome == engine.OutcomeOK || last.Waits && last.Outcome == engine.OutcomeUnchanged)
+	wasPostponed := last.Postponed && last.Outcome == engine.OutcomeOK
+	waitsWithoutChange := last.Waits && last.Outcome == engine.OutcomeUnchanged
+	return !s.Halfway && (wasPostponed || waitsWithoutChange)
 }
 
 // alternativeToResume returns the rollback of the operation if that has something to restore.

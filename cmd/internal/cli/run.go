@@ -206,7 +206,8 @@ func (l job) finish(ctx context.Context, rep result) error {
 // timer, unless this machine has one.
 func (l job) timerHint(rep result) string {
 	in, style := rep.Origin.Invocation, l.prompts.std.style(l.prompts.std.err, false)
-	if l.forTimer || in.Inventory == "-" || rep.Origin.Undoes != "" || !rep.Outcome.OK() || style.Width == 0 ||
+	suitsTimer := in.Inventory != "-" && rep.Origin.Undoes == "" && rep.Outcome.OK() // A timer has no standard input.
+	if l.forTimer || !suitsTimer || style.Width == 0 ||
 		status.Of(rep.Report, in, time.Now()).Run.Renewed == 0 || timer.Installed(timer.Dir) {
 		return ""
 	}
