@@ -33,6 +33,7 @@ func TestLimitedRunSpeaksOfTheCluster(t *testing.T) {
 	require.Contains(t, summary, "renewal is due now")
 	for _, text := range []string{summary, show(3, "status"), show(0, "report", "-o", "markdown"), show(0, "check", "-i", s.Inventory, "--limit", "m1")} {
 		require.Contains(t, text, stillDue)
+		require.Regexp(t, `m2(, m3)?: certificates are due to be renewed`, text)
 	}
 	require.Contains(t, show(0, "report", "-o", "markdown"), "certbook run renew -i ")
 	require.Contains(t, nodetest.Text(t, metrics), `x509_cert_not_after{host="m3"`)

@@ -32,6 +32,12 @@ func TestNamedCommandsAreCompleted(t *testing.T) {
 	_, stdout, _ := clitest.Certbook(t, "status", "--run-dir", runs)
 	require.Contains(t, stdout, own)
 	require.NotContains(t, stdout, "install-timer", "the last run has failed")
+	healthy := filepath.Join(t.TempDir(), "healthy.yaml")
+	require.NoError(t, os.WriteFile(healthy, []byte(
+		"{version: 1, name: p, plays: [{name: one, hosts: all, steps: [{id: fine, action: write-file, with: {dest: /fine, text: fine}}]}]}"), 0o600))
+	clitest.Certbook(t, "run", healthy, "--root", dir, "--run-dir", runs, "--yes")
+	_, stdout, _ = clitest.Certbook(t, "status", "--run-dir", runs)
+	require.Contains(t, stdout, "'sudo certbook install-timer --root "+dir+" --run-dir "+runs+"'")
 
 	const shipped = "sa is no CA; 'certbook run rotate-sa-key' replaces it" // The playbook rotate-ca has this message.
 	require.NoError(t, os.WriteFile(playbook, []byte(strings.Replace(text, own, shipped, 1)), 0o600))
