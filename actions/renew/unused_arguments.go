@@ -54,7 +54,7 @@ func (a *GenKubeconfig) warnOfUnusedArguments(ctx context.Context, p engine.Prob
 	}
 	if kept := old.cluster.Server; a.Server != "" && kept != "" && kept != a.Server {
 		change := engine.Command{Argv: []string{"kubectl", "--kubeconfig", a.path(), "config", "set-cluster", old.cluster.Name, "--server", a.Server}}
-		warnings = append(warnings, display.Message("server: the existing %s keeps its own, %s; to change that, run on the host: %s", a.path(), kept, change.Line()))
+		warnings = append(warnings, display.Message("server: the existing %s keeps its own, %s; to change that, run on the host: %s", a.path(), kept, display.Command(change.Line())))
 	}
 	refersToRotatedPair := a.Name == kubelet && old.client.KeyFile == layout.Kubelet.ClientPEM
 	if refersToRotatedPair && !a.Rotate && !a.Force {

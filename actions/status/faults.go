@@ -35,5 +35,5 @@ func (c Cluster) faultsOfTimer() []string {
 	if !hasTimerFailed || slices.ContainsFunc(c.Hosts, showsReason) {
 		return c.Faults
 	}
-	return union(c.Faults, display.Message("the last run could not start: %s", shortLine(c.Error)))
+	return union(c.Faults, display.Message("the last run could not start: %s", shortLine(c.Error, 1)))
 }

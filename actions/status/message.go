@@ -13,7 +13,6 @@ import (
 	"certbook/engine/notify"
 	"certbook/engine/report"
 	"certbook/schema/display"
-	"certbook/schema/lazy"
 )
 
 const (
@@ -126,7 +125,7 @@ func (c Cluster) details(title string) string {
 	line := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
 	failures := slices.Concat(strings.Split(c.Error, "\n"), c.Faults, c.hostErrors())
 	for _, problem := range failures[:min(len(failures), most)] {
-		line("%s", withCommandLines(shortLine(c.completed(strings.TrimSpace(problem)))))
+		line("%s", withCommandLines(shortLine(c.completed(strings.TrimSpace(problem)), len(failures))))
 	}
 	if more := len(failures) - most; more > 0 {
 		line("and %s more", display.Count(more, "line"))
@@ -139,7 +138,7 @@ func (c Cluster) details(title string) string {
 	}
 	list := c.attention()
 	for _, p := range list[:min(len(list), most)] {
-		line("%s: %s", display.Names(p.hosts, most), shortLine(c.completed(p.What)))
+		line("%s: %s", display.Names(p.hosts, most), shortLine(c.completed(p.What), len(list)))
 		if p.Cure = c.completed(c.fixOf(p.Finding)); p.Cure != "" {
 			line("    %s", p.fix())
 		}
@@ -149,7 +148,7 @@ func (c Cluster) details(title string) string {
 	}
 	text.WriteString(c.warningsText(c.Warnings))
 	for _, reason := range c.Postponed[:min(len(c.Postponed), most)] {
-		line("not now: %s", shortLine(reason))
+		line("not now: %s", shortLine(reason, len(c.Postponed)))
 	}
 	open := c.Open("")
 	if len(open)+len(c.Next) > 0 {
@@ -167,7 +166,7 @@ func (c Cluster) details(title string) string {
 // warningsText returns the lines about the warnings of a run.
 func (c Cluster) warningsText(warnings []string) (text string) {
 	for _, warning := range warnings[:min(len(warnings), most)] {
-		text += "warning: " + shortLine(c.completed(warning)) + "\n"
+		text += "warning: " + shortLine(c.completed(warning), len(warnings)) + "\n"
 	}
 	if more := len(warnings) - most; more > 0 {
 		text += c.completed(display.Message("and %s more, which 'certbook report' shows", display.Count(more, "warning"))) + "\n"
@@ -189,21 +188,18 @@ func (p problem) fix() string {
 // withCommandLines returns a text as one line. A list of commands at its end follows on indented lines.
 func withCommandLines(text string) string { return display.Wrap(display.Line(text), 0, 4) }
 
-// commandStart matches the beginning of a command in single quotes, or of a command of certbook.
-var commandStart = lazy.Regexp(`(^|[ (])('\S|(sudo )?\S*certbook [a-z])`)
-
-// shortLine returns a text as one line of limited length. It never ends inside a command, because half a command is
-// another command.
-func shortLine(text string) string {
-	text = display.Line(text)
-	command := commandStart().FindStringIndex(text)
-	switch {
-	case command == nil:
-		return display.Short(text, maxLine)
-	case len(text) <= maxLineWithCommand:
+// shortLine returns one of so many texts as a line of limited length. A few share the room for one long command. The
+// line never ends inside a command, because half a command is another command.
+func shortLine(text string, among int) string {
+	room := max(maxLine, maxLineWithCommand/among)
+	if text = display.Line(text); display.Width(text) <= room {
 		return text
 	}
-	return display.Short(text[:command[0]]+" ...", maxLine)
+	first, _, _ := strings.Cut(display.Wrap(text, room, 0), "\n")
+	if isOneLongWord := display.Width(first) > room; isOneLongWord {
+		return "..."
+	}
+	return first + " ..."
 }
 
 // waiting takes the place of outcome for a run that has only stopped because somebody has to act first.

@@ -15,6 +15,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/notify"
+	"certbook/schema/display"
 
 	"github.com/stretchr/testify/require"
 )
@@ -203,9 +204,9 @@ func TestLongMessages(t *testing.T) {
 }
 
 func TestMessagesHaveWholeCommandsOrNone(t *testing.T) {
-	for _, format := range []string{"it is old; run '%s'; then restart", "it is old: certbook run %s"} {
+	for _, format := range []string{"it is old; run '%s'; then restart", "it is old: %s"} {
 		for length, want := range map[int]int{700: 700, 7000: 0} {
-			text := strings.Replace(format, "%s", strings.Repeat("#", length), 1)
+			text := strings.Replace(format, "%s", display.Command("certbook run"+strings.Repeat(" #", length)), 1)
 			for _, c := range []Cluster{{Warnings: []string{text}}, {Error: text}, {Postponed: []string{text}}} {
 				require.Contains(t, c.details(""), "it is old")
 				require.Equal(t, want, strings.Count(c.details(""), "#"))

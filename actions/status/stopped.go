@@ -282,7 +282,7 @@ func (s Stopped) failedAgain(scope advice.Scope) advice.Advice {
 		return advice.Advice{}
 	}
 	return advice.Manual(display.Message("resuming has failed at step %s on %s: %s; fix that by hand, and only then try again with '%s'",
-		step.ID, host, shortLine(step.Reason), s.Finish(scope).Command()))
+		step.ID, host, shortLine(step.Reason, most), s.Finish(scope).Command()))
 }
 
 // wasRepairedSince reports whether a run has replaced files on the cluster, and has succeeded, after the last attempt.

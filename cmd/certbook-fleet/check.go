@@ -171,7 +171,7 @@ func (s session) checkDocument(f *fleet.Fleet, found map[string]checked) *view.F
 	// A rollout through Temporal would give the playbook to all clusters, so the advice is a rollout at the site.
 	doc.AdviseFixes(func(fix, clusters []string) string {
 		argv := slices.Concat([]string{"certbook", "fleet", "run", s.file}, fix, []string{"--limit", strings.Join(clusters, ",")})
-		return display.Message("at site %s, with the --run-dir of its worker: %s", siteOf[clusters[0]], engine.Command{Argv: argv}.Line())
+		return display.Message("at site %s, with the --run-dir of its worker: %s", siteOf[clusters[0]], display.Command(engine.Command{Argv: argv}.Line()))
 	})
 	return doc
 }

@@ -55,7 +55,7 @@ func (o order) load(file string) (*fleet.Fleet, error) {
 
 // errRollback refuses to roll out the playbook that undoes a single run.
 func errRollback(file, site string) error {
-	command := engine.Command{Argv: []string{"certbook", "fleet", "rollback", file, "--limit", "site=" + site}}.Line()
+	command := display.Command(engine.Command{Argv: []string{"certbook", "fleet", "rollback", file, "--limit", "site=" + site}}.Line())
 	return advice.WithNext(display.Errorf("the playbook %s undoes a single run, and cannot be rolled out", fleet.RollbackPlaybook),
 		advice.Manual(display.Message("at each site, with the --run-dir of its worker: %s", command)))
 }

@@ -17,6 +17,9 @@ const (
 	// commandFormat is the format of the phrases that [Command] records.
 	commandFormat = program + "%s"
 
+	// finalCommandFormat is that of a command which no reader changes: it has its sudo, or starts another program.
+	finalCommandFormat = "%[1]s"
+
 	// sudoWithPath is what a reader types if sudo does not search the usual directory of the program, as on RHEL.
 	sudoWithPath = "sudo /usr/local/bin/certbook"
 
@@ -28,13 +31,35 @@ const (
 // is meant for another machine, and does not match.
 var namedCommand = lazy.Regexp(`'certbook ([a-z][^']*)'`)
 
-// Command returns a command line of certbook that has all its flags. It lets [Language.Completed] know the line,
-// be it a whole text or an argument of a message.
-func Command(line string) string {
+// Command returns a command line that has all its flags. It lets [Wrap] know the line, and also [Language.Completed]
+// if it begins with "certbook", be it a whole text or an argument of a message.
+func Command(line string) string { return knownPhrases.addCommand(line) }
+
+func (b *phrasebook) addCommand(line string) string {
+	p := Phrase{finalCommandFormat, line}
 	if arguments, found := strings.CutPrefix(line, program); found {
-		knownPhrases.add(Phrase{commandFormat, arguments})
+		p = Phrase{commandFormat, arguments}
+	}
+	if line != "" {
+		b.add(p)
 	}
 	return line
+}
+
+func (p Phrase) isCommand() bool {
+	return p.format() == commandFormat || p.format() == finalCommandFormat
+}
+
+// cutCommand returns the recorded command that ends a text after a colon, or "", and the prose before it.
+func (b *phrasebook) cutCommand(text string) (prose, command string) {
+	rest := text
+	for i := 0; i < maxClauses && rest != ""; i++ {
+		_, rest, _ = strings.Cut(rest, subjectSeparator)
+		if p, known := b.find(rest); known && p.isCommand() {
+			return strings.TrimSuffix(text, " "+rest), rest
+		}
+	}
+	return text, ""
 }
 
 // Completed is [Language.Text] for a reader who starts Certbook as typed, such as "sudo certbook". Each [Command]

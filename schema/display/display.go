@@ -20,7 +20,6 @@ package display
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 	"unicode"
@@ -116,22 +115,22 @@ func Errors(errs []error) string {
 // terminals join the parts again when they copy a line that was too long for them.
 //
 // A text may end with a list of commands, as in "run these: 'a ; b'". At any width, each of them gets a line.
-// A command of certbook after a colon is not broken either.
+// A [Command] at its end is not broken either.
 func Wrap(s string, width, indent int) string {
-	return wrapBefore(proseAndCertbook(), s, width, indent)
+	prose, command := knownPhrases.cutCommand(s)
+	return wrapBefore(prose, command, width, indent)
 }
 
-// wrapBefore wraps a text. If that would break the command at its end, the command gets a line of its own instead.
-// The pattern captures the prose and the command.
-func wrapBefore(pattern *regexp.Regexp, s string, width, indent int) string {
-	wrapped := wrapWords(s, width, indent)
-	if wrapped == s {
-		return s
+// wrapBefore wraps prose and the command after it, which may be "". Unless both fit into one line, the command gets
+// a line of its own.
+func wrapBefore(prose, command string, width, indent int) string {
+	if command == "" {
+		return wrapWords(prose, width, indent)
 	}
-	if parts := pattern.FindStringSubmatch(s); parts != nil {
-		return wrapWords(parts[1], width, indent) + "\n" + strings.Repeat(" ", indent) + parts[2]
+	if whole := prose + " " + command; wrapWords(whole, width, indent) == whole {
+		return whole
 	}
-	return wrapped
+	return wrapWords(prose, width, indent) + "\n" + strings.Repeat(" ", indent) + command
 }
 
 func wrapWords(s string, width, indent int) string {
@@ -161,18 +160,6 @@ func wrapWords(s string, width, indent int) string {
 	return out.String()
 }
 
-// Fix wraps what to do about a problem. This is prose with commands in single quotes, or a command, or prose that
-// ends with a colon and a command. A command is never broken, so that it can be copied.
-func Fix(s string, width, indent int) string {
-	if IsCommand(s) {
-		return s
-	}
-	return wrapBefore(proseAndCommand(), s, width, indent)
-}
-
-// IsCommand reports whether what to do about a problem is only a command.
-func IsCommand(fix string) bool { return command().MatchString(fix) }
-
 // Labeled returns a command after its label, or indented below it if the line would be longer than
 // width, so that it can be read and copied.
 func Labeled(label, command string, width int) string {
@@ -181,21 +168,6 @@ func Labeled(label, command string, width int) string {
 	}
 	return label + " " + command
 }
-
-// typedProgram matches the ways in which a command starts Certbook, with or without sudo and a path.
-const typedProgram = `(?:sudo (?:\\ |\S)*certbook\S*|(?:\./|\S*bin/)?certbook)`
-
-// anyProgram matches the beginning of each command that a message suggests without quotes.
-const anyProgram = `(?:` + typedProgram + `|cp|etcdctl|kubeadm|kubectl|mkdir|mv|rm|systemctl|\{) `
-
-// command matches a fix that is only a command.
-var command = lazy.Regexp(`^` + anyProgram)
-
-// proseAndCommand captures the two parts of a fix that ends with a command.
-var proseAndCommand = lazy.Regexp(`(?s)^(.*?:) ((?:sudo )?` + anyProgram + `.*)`)
-
-// proseAndCertbook is like proseAndCommand, but only for Certbook. An error may name another program before its cause.
-var proseAndCertbook = lazy.Regexp(`^(.*?:) (` + typedProgram + ` [a-z].*)$`)
 
 // unbroken matches a quoted command or a word.
 var unbroken = lazy.Regexp(`\(?'[^'\s][^'\n]*'\S*|\S+`)

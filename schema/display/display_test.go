@@ -72,7 +72,11 @@ func TestAllKindsOfSpacesAreSpaces(t *testing.T) {
 
 func TestWrapBreaksNoCommandAfterAColon(t *testing.T) {
 	require.Equal(t, "undo them, then say\n  so:\n  certbook rollback R --done m1/a",
-		Wrap("undo them, then say so: certbook rollback R --done m1/a", 22, 2))
+		Wrap("undo them, then say so: "+Command("certbook rollback R --done m1/a"), 22, 2))
+	require.Equal(t, "m1: test it:\n  haproxy -c -f /etc/a: b.cfg", Wrap("m1: test it: "+Command("haproxy -c -f /etc/a: b.cfg"), 22, 2))
+	withSudo := English.Completed(Message("%s: %s", "do it", Command("certbook run -i a b c d e")), "sudo certbook", nil)
+	require.Equal(t, "do it:\n  sudo certbook run -i a b c d e", Wrap(withSudo, 22, 2))
+	require.Equal(t, "m1: certbook is in a\n  user's text", Wrap("m1: certbook is in a user's text", 22, 2))
 	require.Equal(t, "make room:\n  sudo rm -r /var/backups/old", Fix("make room: sudo rm -r /var/backups/old", 22, 2))
 	require.Equal(t, "renew: kubeadm has\n  failed here", Wrap("renew: kubeadm has failed here", 22, 2))
 }

@@ -119,13 +119,13 @@ func (t translator) message(english string) (translation string, found bool) {
 	if !known {
 		return "", false
 	}
-	if p.format() == verbatimFormat { // It counts as found, so that nobody searches its parts.
+	if p.format() == verbatimFormat || p.format() == finalCommandFormat { // It counts as found, so that nobody searches its parts.
 		t.onUse(p)
 		return english, true
 	}
 	if p.format() == commandFormat {
 		t.onUse(p)
-		return cmp.Or(t.typed, "certbook") + " " + strings.TrimPrefix(english, program), true
+		return t.phrases.addCommand(cmp.Or(t.typed, "certbook") + " " + p.arguments()[0]), true
 	}
 	koreanFormat := koreanMessages()[p.format()]
 	if koreanFormat == "" {

@@ -3,12 +3,13 @@ package cli
 import (
 	"slices"
 
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
-
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/advice"
+	"certbook/schema/display"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // typedScope returns what the flags of a command tell about its hosts and its runs. A job knows more, once it is loaded.
@@ -41,7 +42,7 @@ func sameHosts(given *pflag.FlagSet) func(args ...string) string {
 
 // commandLine returns a command of certbook as the user has to type it.
 func commandLine(args ...string) string {
-	return advice.Program() + " " + engine.Command{Argv: args}.Line()
+	return display.Command(advice.Program() + " " + engine.Command{Argv: args}.Line())
 }
 
 // sameHostsWords is sameHosts for callers that change the words of the command line before they print it.

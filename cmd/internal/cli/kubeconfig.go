@@ -166,7 +166,7 @@ func printKubeconfig(std streams, request access.Request, r *launch.Result) {
 			line("    ", display.Message("the API server %s accepts it", server))
 		}
 		if old := c.After["saved"]; old != "" && (i+1 == len(changes) || changes[i+1].After["file"] != file) {
-			line("  ", display.Message("to undo this: %s", engine.Command{Argv: []string{"cp", "--", old, file}}.Line()))
+			line("  ", display.Message("to undo this: %s", display.Command(engine.Command{Argv: []string{"cp", "--", old, file}}.Line())))
 		}
 	}
 	for _, w := range step.Warnings {

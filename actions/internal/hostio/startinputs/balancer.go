@@ -38,7 +38,7 @@ func (p *process) testConfig(ctx context.Context, s unitfile.Service) {
 		p.refuse(ctx, obstacle{
 			about: about,
 			cause: display.Message("it rejects its settings: %s", display.Verbatim(alert)),
-			fix:   display.Message("correct its configuration until this succeeds: %s", test.Line()),
+			fix:   display.Message("correct its configuration until this succeeds: %s", display.Command(test.Line())),
 		})
 	}
 }
