@@ -38,14 +38,15 @@ func (c Controller) concludeLeftOut(rep *engine.Report) {
 			unread = append(unread, name)
 			continue
 		}
-		before := found.threshold()
+		before, dueWithin := found.threshold(), found.DueWithin
 		if source != rep.LeftOut { // That check has started before the threshold of this one was known.
-			before = own.threshold()
+			before, dueWithin = own.threshold(), own.DueWithin
 		}
 		if own.Trust.Unattended { // The master may have a timer of its own, which gets some time to act first.
 			before -= before / 4
 		}
 		found = found.judgedWithin(before, rep.Run.Started)
+		found.DueWithin = dueWithin                       // The status goes by it when it judges the master with the site's own threshold.
 		due, _ := time.Parse(time.RFC3339, found.NextDue) // It is zero if nothing will ever be due.
 		findings := slices.DeleteFunc(slices.Clone(ofSteps.Findings), func(f engine.Finding) bool { return !isExpiryBeyondRenewal(f) })
 		findings = append(findings, found.workLeft(!due.IsZero() && due.Before(rep.Run.Started))...)
