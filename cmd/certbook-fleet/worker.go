@@ -30,7 +30,7 @@ import (
 
 func workerCommand(conn *connection) *cobra.Command {
 	var s site
-	var runner fleet.Runner
+	runner := fleet.Runner{SetIsOptional: true} // --allow-set has already refused a misspelled name.
 	var allowed []string
 	var notifyFile string
 	cmd := &cobra.Command{

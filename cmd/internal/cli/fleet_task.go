@@ -36,7 +36,7 @@ func fleetTaskCommand(std streams) *cobra.Command {
 				out = work.Cluster{
 					Options: l.settings, Control: ctl, Resume: request.Resume,
 					FleetID: request.FleetID, FormerInventories: request.FormerInventories,
-				}.Do(ctx, request.Task)
+				}.WithoutLacked(ctx, request.Playbook, request.Optional).Do(ctx, request.Task)
 				return nil, nil
 			})
 			return printJSON(std, out)

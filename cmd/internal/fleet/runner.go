@@ -24,6 +24,10 @@ type Runner struct {
 	Flags   []string // of 'certbook run', for all clusters, such as --set or --sign-key
 	Env     []string // nil for that of this process
 
+	// SetIsOptional lets a cluster go without a variable of [Cluster].Set that it does not have. A worker needs that,
+	// because it cannot read the overlays of other sites.
+	SetIsOptional bool
+
 	// Stop, when it is closed, ends the running clusters after their current steps. It may be nil.
 	Stop <-chan struct{}
 }
@@ -58,6 +62,8 @@ type Request struct {
 
 	FleetID           string   `json:"fleet_id,omitempty"` // see [Storage]
 	FormerInventories []string `json:"former_inventories,omitempty"`
+
+	Optional []string `json:"optional,omitempty"` // The cluster goes without these assignments if it lacks their variables.
 }
 
 // Do does a task on a cluster of r.Fleet, and may be repeated. It waits while another task works on the
@@ -89,8 +95,12 @@ func (r Runner) stopped() bool {
 }
 
 func (r Runner) once(ctx context.Context, c Cluster, t Task) (Report, error) {
+	var optional []string
+	if r.SetIsOptional {
+		optional = c.Set
+	}
 	request, err := json.Marshal(Request{
-		Task: t, Resume: r.Fleet.Resume, Fleet: r.Fleet.Name,
+		Task: t, Resume: r.Fleet.Resume, Fleet: r.Fleet.Name, Optional: optional,
 		FleetID: r.Fleet.Storage.ID, FormerInventories: r.Fleet.Storage.Clusters[c.Name].FormerInventories,
 	})
 	if err = errors.Join(err, ctx.Err(), os.MkdirAll(r.Dir(c.Name), 0o700)); err != nil {
