@@ -172,10 +172,15 @@ func (c *earlyCheck) refusalOf(ctx context.Context, s *stepRun, checksStart bool
 	}
 	// A plan only warns if the play goes on without the host, because no run would follow a plan that has failed.
 	isOnlyWarned := s.plan.Run.Plan && s.play.continues()
-	if !checksStart || !s.checksStart() || s.isDecidedInItsTurn() || c.waitsForItsPlay(s) || isOnlyWarned {
+	if !checksStart || !c.canJudgeRestart(s) || isOnlyWarned {
 		return nil
 	}
 	return c.refusalOfRestart(ctx, s)
+}
+
+// canJudgeRestart reports whether a step restarts something, and whether that can be judged before its turn.
+func (c *earlyCheck) canJudgeRestart(s *stepRun) bool {
+	return s.checksStart() && !s.isDecidedInItsTurn() && !c.waitsForItsPlay(s)
 }
 
 // refusalOfRestart returns an error if a step would stop a process that does not start again. A plan also fails if the

@@ -15,7 +15,7 @@ import (
 // goal is what the user has begun and not finished. It knows nothing of the state of the cluster;
 // recommend.go adds that.
 type goal struct {
-	operation history.Operation
+	operation history.Operation // It has no attempts if only the findings ask for something.
 
 	finish  advice.Advice // It completes the work. It is zero if the error itself says what to do.
 	instead advice.Advice // It is the one alternative, and may be zero.
@@ -37,8 +37,12 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	if owner := ownerOfLock(rep.Err, runs); owner != nil {
 		return Stopped{Operation: runs.Operation(owner), Halfway: true}.loggedGoal(scope)
 	}
+	run.Postponed = len(rep.Postponed()) > 0 // The log does not have its end yet.
 	operation := runs.Operation(run)
 	g := Stopped{Operation: operation, Halfway: operation.Unfinished()}.goal(scope)
+	if rep.Outcome == engine.OutcomeOK {
+		return g.pastWindow(rep)
+	}
 	if rep.IsDeclined() { // Nothing but the user's answer has held it back.
 		g.finish.Text = display.Message("to continue")
 	}
@@ -108,6 +112,11 @@ func (s Stopped) goal(scope advice.Scope) goal {
 	g.goesBack = g.finish.Verb == advice.VerbRollback || backsOut(in)
 	leavesNothing := !s.Halfway && (last.Outcome == engine.OutcomeUnchanged || last.Outcome == engine.OutcomeReverted)
 	switch {
+	case s.isHeldBack():
+		if last.Origin.Undoes == "" && !last.Origin.Repair.HasCommand() {
+			g.finish = again(in, scope)
+		}
+		g.finish.Text, g.needsFix = display.Message("when nothing holds it back any more, repeat the run"), false
 	case g.finish.Verb == advice.VerbRepair:
 		g.finish.Text = display.Message("finish the repair")
 	case g.finish.Verb == advice.VerbRollback:
@@ -115,8 +124,6 @@ func (s Stopped) goal(scope advice.Scope) goal {
 		if last.Resumable() && s.editedDocument() == "" {
 			g.instead = s.command(advice.Resume(last.ID), scope).After(display.Message("or go forward again"))
 		}
-	case s.isHeldBack():
-		g.finish, g.needsFix = again(in, scope).After(display.Message("when nothing holds it back any more, repeat the run")), false
 	case leavesNothing && g.goesBack: // The masters may have recorded that decision, which no rollback erases.
 		g.finish = again(in, scope).After(display.Message("finish backing out"))
 	case leavesNothing:
@@ -129,6 +136,15 @@ func (s Stopped) goal(scope advice.Scope) goal {
 		g.instead = s.alternativeToResume(scope)
 	default:
 		g.finish, g.instead, g.needsFix = s.newRun(scope), s.Undo(scope), false
+	}
+	return g
+}
+
+// pastWindow returns the goal with the alternative to ignore a maintenance window, if one has postponed the run.
+func (g goal) pastWindow(rep *engine.Report) goal {
+	isWindow := func(hold engine.Hold) bool { return !hold.Until.IsZero() }
+	if slices.ContainsFunc(rep.Holds(), isWindow) {
+		g.instead = g.finish.With("ignore_window=true").After(display.Message("or, if it cannot wait for the window"))
 	}
 	return g
 }

@@ -54,7 +54,8 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	case isOpen:
 		steps = c.recommendFromLogs(stopped, circumstances, now)
 	default:
-		steps = c.recommendForFindings(c.heldBackGoal(runs, last, circumstances.Scope), circumstances.Scope, now)
+		heldBack := c.heldBackGoal(runs, last, circumstances.Scope)
+		steps = c.choose(c.goalOfFindings(heldBack, circumstances.Scope, now), nil, circumstances.Scope)
 	}
 	c.Next = sentences(steps)
 }
@@ -70,7 +71,7 @@ func (c Cluster) heldBackGoal(runs history.Runs, last *history.Run, scope advice
 	if !stopped.isHeldBack() || len(c.Postponed) == 0 && !asksForMore {
 		return goal{}
 	}
-	return stopped.loggedGoal(scope)
+	return stopped.loggedGoal(scope).pastWindow(stopped.lastReport())
 }
 
 // recommendFromLogs is [Cluster.Recommend] for an operation that was killed, or after which more has happened.
@@ -107,9 +108,9 @@ func (c Cluster) repair(scope advice.Scope) advice.Advice {
 	return repair
 }
 
-// recommendForFindings returns the command for a cluster on which no run has stopped, unless its findings have one.
-// After a fix by hand that is a check, because the status cannot know of the fix.
-func (c Cluster) recommendForFindings(heldBack goal, scope advice.Scope, now time.Time) []advice.Advice {
+// goalOfFindings returns the goal of a cluster on which no run has stopped. It is zero if the findings have a command.
+// After a fix by hand it is a check, because the status cannot know of the fix.
+func (c Cluster) goalOfFindings(heldBack goal, scope advice.Scope, now time.Time) goal {
 	c.Next = nil
 	check := c.command(advice.Run(advice.CheckOnly))
 	hasCommand := slices.ContainsFunc(c.attention(), func(p problem) bool { return p.Advised().HasCommand() })
@@ -123,10 +124,10 @@ func (c Cluster) recommendForFindings(heldBack goal, scope advice.Scope, now tim
 	case hasExpired, slices.ContainsFunc(c.route, isRepair):
 		next = c.repair(scope).After(display.Message("repair the cluster"))
 	case heldBack.finish.HasCommand():
-		return c.choose(heldBack, nil, scope)
+		return heldBack
 	case len(c.Unchecked)+len(c.hostErrors()) > 0: // The check comes first.
 	case hasCommand, c.Urgency(now) == certs.Fine:
-		return nil
+		return goal{}
 	case due >= 0:
 		next = c.command(threshold.Renew(threshold.Of(c.Hosts[due].Expiry))).After(display.Message("renew the certificates that are due"))
 		if namesProblem {
@@ -137,7 +138,7 @@ func (c Cluster) recommendForFindings(heldBack goal, scope advice.Scope, now tim
 	case namesProblem:
 		next.Text = display.Message("once that is solved, check again")
 	}
-	return []advice.Advice{next}
+	return goal{finish: next}
 }
 
 // fixOf returns the fix to show beside a problem. It is "" if an unfinished run would refuse that, or if it would

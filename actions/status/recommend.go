@@ -20,7 +20,7 @@ type recommendation struct {
 	IsForCluster bool `json:"for_cluster,omitempty"` // It allows for the state of the cluster, and for its other runs.
 }
 
-// Recommend returns what to do after a run or a plan that has not succeeded, and keeps that for the status and the
+// Recommend returns what to do after a run or a plan that has failed or was postponed, and keeps that for the status and the
 // notification. There are at most two steps. The run is among runs, with its outcome, unless it has no log.
 func (c *Cluster) Recommend(
 	rep *engine.Report, origin engine.Origin, runs history.Runs, scope advice.Scope,
@@ -161,7 +161,8 @@ func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advi
 			names = append(names, name)
 		}
 	}
-	if len(names) == 0 || noHostAnswers {
+	isBegun := len(g.operation.Attempts) > 0 // Otherwise the command is the one that looks for those hosts again.
+	if len(names) == 0 || noHostAnswers || !isBegun {
 		return nil
 	}
 	lost := display.Names(names, most)

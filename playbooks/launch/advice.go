@@ -93,7 +93,9 @@ func (j *Job) ending(r *Result) nextstep.Ending {
 	end := nextstep.Ending{Report: r.Report, Check: r.check}
 	isPlainCheck := j.isCheck() && !j.origin.Repair.HasCommand()
 	onlyLooked := r.Report.Run.Plan && (isPlainCheck || r.Outcome == Interrupted)
-	if r.Report.Outcome != engine.OutcomeOK && !onlyLooked {
+	// A rollout tries a postponed cluster again by itself.
+	isPostponed := r.Outcome == Postponed && len(r.Report.Holds()) > 0 && j.cluster.opt.Fleet == ""
+	if (r.Report.Outcome != engine.OutcomeOK || isPostponed) && !onlyLooked {
 		end.NeedsAdvice, end.Runs = true, j.cluster.runsAfter(r.Report.Run.ID, r.Report.Outcome, r.Report.IsWaiting())
 	}
 	return end

@@ -35,7 +35,7 @@ type Result struct {
 	Attention bool  // there is a problem that the run does not fix, whatever the outcome
 	Urgent    bool  // of an unattended run: a certificate will expire unless a person acts, or the result could not be reported
 
-	Next []string // what to do after a failure or an interruption: at most two sentences, with whole commands
+	Next []string // what to do if it has failed, or was interrupted or postponed: at most two sentences, with whole commands
 
 	Report *engine.Report // by host and step
 	Origin engine.Origin

@@ -65,7 +65,8 @@ func TestCustomizations(t *testing.T) {
 	code, out, calls = runWithExamples(t, s, "run", append(closedWindow(t), "--yes")...)
 	require.Zero(t, code)
 	require.Contains(t, out, "\n  not now  the maintenance window opens next on ")
-	require.Contains(t, out, "repeat the command with --set ignore_window=true")
+	require.Contains(t, out, "\nnext: when nothing holds it back any more, repeat the run: certbook run renew -i ")
+	require.Contains(t, out, "\nnext: or, if it cannot wait for the window: certbook run renew --set ignore_window=true -i ")
 	require.Equal(t, []string{""}, calls)
 
 	// A preview of a time at which it is open does not get into a real run.

@@ -190,3 +190,50 @@ func TestRunThatWaitsHalfwayIsReported(t *testing.T) {
 	r.run("run --yes --notify " + channel + documents)
 	require.Regexp(t, `it is not approved.*when nothing holds it back any more, finish the run: certbook resume`, nodetest.Text(t, sent))
 }
+
+// TestPostponedRunOffersItsCommands pastes what a run and its notification say while a window is closed.
+func TestPostponedRunOffersItsCommands(t *testing.T) {
+	t.Parallel()
+	box := clitest.NewSandbox(t, 9*24*time.Hour, func(string) {})
+	r := row{newSite(t), "window", "before_run"}
+	r.edit(false)
+	sent, channel := clitest.NotifyChannel(t)
+	flags := " -i " + box.Inventory + " -f gate.yaml"
+	r.run("run --unattended --notify " + channel + flags)
+	require.Contains(t, nodetest.Text(t, sent), "cannot wait for the window: certbook run renew --set ignore_window=true -i ")
+
+	code, said := r.run("run --yes --limit m1" + flags)
+	require.Zero(t, code)
+	require.Contains(t, said, "next: when nothing holds it back any more, repeat the run: certbook run renew"+flags+" --limit m1\n")
+	_, command, _ := strings.Cut(said, "cannot wait for the window: certbook ")
+	_, said = r.run(command + " --yes")
+	require.Contains(t, said, "renewed    11 certificates")
+}
+
+// TestThresholdOfLimitedCheckIsNotKept has certificates that are only due within the time of one check.
+func TestThresholdOfLimitedCheckIsNotKept(t *testing.T) {
+	t.Parallel()
+	box := clitest.NewSandbox(t, 200*24*time.Hour, func(string) {})
+	s := newSite(t)
+	_, said := s.run("check --limit m1 --set renew_before=300d -i " + box.Inventory)
+	require.Contains(t, said, "m2: certificates are due")
+	_, status := s.run("status")
+	require.Contains(t, status, "m3: certificates are due", "its in-memory certificate is due for the site, too")
+	require.NotContains(t, status, "m2: ")
+	require.NotContains(t, status, "renew_before")
+}
+
+// TestTaskGoesWithoutVariableOfAnotherSite starts tasks as the worker of a site does.
+func TestTaskGoesWithoutVariableOfAnotherSite(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("note.yaml", playbook)
+	for assignment, want := range map[string]string{"change=CHG1": `"outcome": "due"`, "stage=drop": `no variable \"stage\"`} {
+		p := s.prepare("fleet task --cluster=production --inventory=production.yaml --set=" + assignment)
+		p.Stdin = strings.NewReader(`{"step": "look", "playbook": "./note.yaml", "optional": ["` + assignment + `"]}`)
+		p.Starts(t)
+		p.Ends(t)
+		require.Contains(t, p.Out.String(), want)
+		require.Equal(t, assignment == "change=CHG1", strings.Contains(p.Errors.String(), "goes without it"))
+	}
+}

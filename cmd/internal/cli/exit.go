@@ -89,7 +89,7 @@ func exitCode(std streams, err error) int {
 		fmt.Fprintln(std.err, wrapProse(display.Text(prefix+text), style.Width))
 	}
 	for _, step := range steps {
-		fmt.Fprintln(std.err, nextLine(step, style))
+		fmt.Fprintln(std.err, nextLine(step.String(), style))
 	}
 	return code
 }
@@ -125,8 +125,8 @@ func wrapProse(text string, width int) string {
 
 // nextLine returns a step as it is printed. Its prose is wrapped. People copy its command, so that stays whole, and
 // gets a line of its own at the end of a long step.
-func nextLine(step advice.Advice, style report.Style) string {
-	label, text := style.Say("next:")+" ", display.Line(style.Text(step.String()))
+func nextLine(step string, style report.Style) string {
+	label, text := style.Say("next:")+" ", display.Line(style.Text(step))
 	return label + display.Fix(text, style.Width, display.Width(label))
 }
 

@@ -29,7 +29,7 @@ type repairPrinter struct {
 
 	hasTakenStep bool
 	signal       os.Signal // It has interrupted the repair, or is nil.
-	windowHint   string    // It says how to get past the window that has held up the last run.
+	next         []string  // These steps follow the last run, if that was postponed.
 }
 
 func (p *repairPrinter) style() report.Style {
@@ -106,7 +106,7 @@ func (p *repairPrinter) afterStep(ctx context.Context, step advice.Step, rep res
 		shown.Steps = withoutWarningsAbout(own, shown.Steps)
 	}
 	report.Result(p.prompts.std.out, shown, p.style())
-	p.windowHint = p.job.windowHint(rep)
+	p.next = rep.Next
 	return p.copyCheckpoint(ctx, rep)
 }
 
@@ -164,7 +164,7 @@ func (p *repairPrinter) end(ctx context.Context, repaired *launch.Repaired, err 
 	case err != nil:
 		return err
 	case repaired.Outcome == launch.Postponed:
-		return &exitError{code: 3, text: strings.TrimSpace(repaired.Reason + "\n" + p.windowHint)}
+		return withNext(&exitError{code: 3, text: repaired.Reason}, p.next...)
 	}
 	if n := len(repaired.Steps); n > 0 && !repaired.Steps[n-1].Result.Outcome.OK() {
 		return p.endWithFailure(ctx, result{Result: repaired.Steps[n-1].Result})

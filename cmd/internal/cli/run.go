@@ -187,13 +187,21 @@ func (l job) finish(ctx context.Context, rep result) error {
 		fmt.Fprintln(std.err, display.Wrap(style.Text(line), style.Width, 2))
 	}
 	fmt.Fprintln(std.err, style.Say("audit log: %s", rep.Log))
-	for _, hint := range []string{l.windowHint(rep), l.kubeconfigHint(rep), l.timerHint(rep)} {
+	for _, hint := range []string{l.kubeconfigHint(rep), l.timerHint(rep)} {
 		if hint != "" {
 			fmt.Fprintln(std.err, hint)
 		}
 	}
 	for _, line := range rep.Unfinished {
 		fmt.Fprintln(std.err, display.Fix(style.Scope.Text(display.English, line), style.Width, 2))
+	}
+	if rep.Outcome == launch.Postponed { // It has no error that could carry them.
+		if l.expected != nil && len(rep.Next) > 0 { // Only the same command keeps to the saved plan.
+			rep.Next[0] = display.Message("when nothing holds it back any more, repeat this command")
+		}
+		for _, step := range rep.Next {
+			fmt.Fprintln(std.err, nextLine(step, style))
+		}
 	}
 	copyErr := l.copyCheckpoint(ctx, rep)
 	if outcome := l.outcome(rep); outcome != nil {

@@ -53,7 +53,7 @@ type Ending struct {
 	Report *engine.Report
 	Check  *engine.Report // It is the check that has followed, or nil.
 
-	// These are only set if the run has not succeeded, and somebody needs to know what to do.
+	// These are only set if the run has not done its work, and somebody needs to know what to do.
 	NeedsAdvice bool
 	Runs        history.Runs // The run is among them, with its outcome.
 }
