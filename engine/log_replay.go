@@ -120,6 +120,7 @@ func (r *Replay) hostReport(name string) *HostReport {
 		Unreachable: h.dialErr != nil,
 		Due:         due,
 		Outdated:    h.outdatedAt() > 0,
+		FailedUndo:  slices.Clone(h.failedUndo),
 	}
 }
 

@@ -20,6 +20,7 @@ type timeline struct {
 
 	actions    []string // those that have succeeded or announced a change, each once
 	wroteFiles bool
+	failedUndo []string // see HostReport
 
 	// These describe the step that is running.
 	stepStarted time.Time
@@ -175,6 +176,10 @@ func (t *timeline) dropObsoleteFindings(e Event) {
 
 // addRevert marks the changes and the results of a step that is rolled back.
 func (t *timeline) addRevert(e Event, now int) {
+	t.failedUndo = slices.DeleteFunc(t.failedUndo, func(step string) bool { return step == e.Step })
+	if e.Kind == RevertFailed && !e.Kept {
+		t.failedUndo = append(t.failedUndo, e.Step)
+	}
 	own := t.entriesOf(e.Step)
 	for _, change := range own.changes {
 		if !change.undone {

@@ -98,6 +98,10 @@ func ending(r *history.Run, rep *engine.Report) string {
 			return actions.RoleOf(s.Action) == engine.RoleRenewsDue
 		})
 	})
+	var notUndone []string
+	for _, host := range failed {
+		notUndone = union(notUndone, rep.Hosts[host].FailedUndo...)
+	}
 	switch isKilled := r.Finished.IsZero(); {
 	case isKilled && len(busy) == 0:
 		return display.Message("killed")
@@ -111,6 +115,8 @@ func ending(r *history.Run, rep *engine.Report) string {
 		return display.Message("held back on %s", display.Names(failed, most))
 	case len(failed) == 0:
 		return display.Message("failed")
+	case len(notUndone) > 0:
+		return display.Message("failed on %s, where %s could not be rolled back", display.Names(failed, most), display.Names(notUndone, most))
 	}
 	return display.Message("failed on %s", display.Names(failed, most))
 }

@@ -55,6 +55,7 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 		}
 		origin := by.First().Origin
 		repeats := origin.Undoes == "" && covers(origin.Playbook, first.Origin.Playbook) && !r.isHeldBack
+		repeats = repeats && !op.hasHookUnknownTo(origin.Invocation)
 		if !origin.BreakLock && !retries && !repeats {
 			continue
 		}
@@ -69,6 +70,15 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 		}
 	}
 	return false
+}
+
+// hasHookUnknownTo reports whether the undo of a step has failed, and a later run lacks an overlay that the step may be from.
+// Such a run says nothing about what the step has left, such as a drained node.
+func (op Operation) hasHookUnknownTo(later *engine.Invocation) bool {
+	isLacked := func(overlay string) bool { return later == nil || !slices.Contains(later.Overlays, overlay) }
+	in := cmp.Or(op.First().Origin.Invocation, &engine.Invocation{})
+	hasFailedUndo := func(r *Run) bool { return r.hasFailedUndo }
+	return slices.ContainsFunc(op.Attempts, hasFailedUndo) && slices.ContainsFunc(in.Overlays, isLacked)
 }
 
 // hasOnlyLeft reports whether a later run of the same playbook has all hosts on which this one has not succeeded.

@@ -27,12 +27,13 @@ type Run struct {
 	Postponed bool              // it has left work to a later run
 	Waits     bool              // see [engine.Report.IsWaiting]
 
-	changed     map[string]string // by host: the first step that started to change it
-	midway      map[string]bool   // hosts where it has stopped or failed before the end
-	hostsLeft   []string          // those on which it has not succeeded
-	hasReplaced bool
-	isHeldBack  bool    // see [engine.Report.Holds]
-	joined      Cluster // see [Runs.Join]
+	changed       map[string]string // by host: the first step that started to change it
+	midway        map[string]bool   // hosts where it has stopped or failed before the end
+	hostsLeft     []string          // those on which it has not succeeded
+	hasFailedUndo bool              // see [engine.HostReport].FailedUndo
+	hasReplaced   bool
+	isHeldBack    bool    // see [engine.Report.Holds]
+	joined        Cluster // see [Runs.Join]
 }
 
 // Run reads the run that Find returns for a name. A log that was tampered with is an error;
@@ -96,6 +97,7 @@ func (r *Run) addReport(report *engine.Report) {
 	hasSucceeded := func(host string) bool { return report.Hosts[host].Outcome == engine.OutcomeOK }
 	r.hostsLeft = slices.DeleteFunc(slices.Clone(report.Order), hasSucceeded)
 	for name, h := range report.Hosts {
+		r.hasFailedUndo = r.hasFailedUndo || len(h.FailedUndo) > 0
 		if h.Outcome != engine.OutcomeOK && h.Outcome != engine.OutcomeReverted {
 			r.midway[name] = true
 		}
