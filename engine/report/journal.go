@@ -40,11 +40,18 @@ func Journal(w io.Writer, events []engine.Event, s Style) {
 	}
 	if last := events[len(events)-1]; last.Kind == engine.RunFinished {
 		ending := s.outcome(last.Outcome)
+		if last.Outcome == engine.OutcomeOK && slices.ContainsFunc(events, isClosedGate) {
+			ending = s.paint(yellow, "postponed")
+		}
 		if last.Waits {
 			ending = s.paint(yellow, "stopped at a gate")
 		}
 		fmt.Fprintf(w, "%s run ended: %s\n", last.Time.UTC().Format(time.TimeOnly), ending)
 	}
+}
+
+func isClosedGate(e engine.Event) bool {
+	return e.Kind == engine.StepOK && strings.HasPrefix(e.Message, notNow+": ")
 }
 
 // writeOrigin writes who has started what, from the first event of a log.
@@ -131,7 +138,7 @@ func (n *entry) write(w io.Writer, user string, s Style) {
 		return
 	}
 	subject := strings.TrimSpace(cmp.Or(e.Host, "run") + " " + e.Step + place(e.On))
-	if e.Error != "" {
+	if e.Error != "" || e.Kind == engine.Interrupted {
 		word += ":"
 	}
 	text := strings.TrimSpace(subject + ": " + word + " " + s.Text(detail))
@@ -147,6 +154,8 @@ func (n *entry) headline(user string) (color, word, detail string) {
 	e := n.last
 	hasSucceeded := e.Kind == engine.StepOK || e.Kind == engine.StepChanged
 	reason, isHeldBack := strings.CutPrefix(e.Message, notNow+": ")
+	isWaitForExternalCA := e.Play == "requests" && e.Step == "signed"     // Each renewal has this gate, and nobody passes it.
+	hasOnlyIntent := len(n.changes)+len(e.Done) == 0 && len(n.intent) > 0 // An example is an HTTP request.
 	switch {
 	case n.hasBegun && !endsStep(e.Kind):
 		return red, "unfinished", summary(n.intent)
@@ -154,8 +163,12 @@ func (n *entry) headline(user string) (color, word, detail string) {
 		return yellow, "gate closed:", reason
 	case hasSucceeded && e.Action == "confirm" && len(n.intent) > 0:
 		return green, "gate passed by " + user + ":", n.intent[0].To
-	case hasSucceeded && e.Guards != "":
+	case hasSucceeded && e.Guards != "" && len(n.warnings) > 0:
+		return yellow, "gate passed with a warning", ""
+	case hasSucceeded && e.Guards != "" && !isWaitForExternalCA:
 		return green, "gate open", ""
+	case e.Kind == engine.StepChanged && hasOnlyIntent:
+		return green, "changed", summary(n.intent)
 	}
 	return wordsFor(e)
 }

@@ -101,13 +101,18 @@ func TestJournalLinesOfGatesAndOtherEvents(t *testing.T) {
 	asked := engine.Event{Kind: engine.StepIntent, Changes: []engine.Change{{Subject: "confirmation", To: "asked: Go on?"}}}
 	for want, events := range map[string][]engine.Event{
 		"m1 s: gate passed by kim as root: asked: Go on?": inStep("m1", "s", "confirm", asked, engine.Event{Kind: engine.StepChanged}),
-		"m1 s: gate open":                 inStep("m1", "s", "assert", engine.Event{Kind: engine.StepOK, Guards: "run"}),
-		"m1 s: gate closed: it is Friday": inStep("m1", "s", "postpone", engine.Event{Kind: engine.StepOK, Message: "not now: it is Friday"}),
-		"m1 s: skipped disabled: no":      inStep("m1", "s", "assert", engine.Event{Kind: engine.StepSkipped, Disabled: true, Message: "disabled: no"}),
-		"m1 s: unfinished a":              inStep("m1", "s", "renew-certs", engine.Event{Kind: engine.StepIntent, Changes: []engine.Change{{Subject: "a"}}}),
-		"m1 s: ok\n           warning: w": inStep("m1", "s", "assert", engine.Event{Kind: engine.StepOK, Warnings: []string{"w"}}),
-		"m1: lock taken over by force":    {{Kind: engine.LockTakenOver, Host: "m1", Message: "by force"}},
-		"run: interrupted by a signal":    {{Kind: engine.Interrupted, Message: "by a signal"}},
+		"m1 s: gate open":                   inStep("m1", "s", "assert", engine.Event{Kind: engine.StepOK, Guards: "run"}),
+		"m1 s: gate closed: it is Friday":   inStep("m1", "s", "postpone", engine.Event{Kind: engine.StepOK, Message: "not now: it is Friday"}),
+		"m1 s: skipped disabled: no":        inStep("m1", "s", "assert", engine.Event{Kind: engine.StepSkipped, Disabled: true, Message: "disabled: no"}),
+		"m1 s: unfinished a":                inStep("m1", "s", "renew-certs", engine.Event{Kind: engine.StepIntent, Changes: []engine.Change{{Subject: "a"}}}),
+		"m1 s: ok\n           warning: w":   inStep("m1", "s", "assert", engine.Event{Kind: engine.StepOK, Warnings: []string{"w"}}),
+		"m1: lock taken over by force":      {{Kind: engine.LockTakenOver, Host: "m1", Message: "by force"}},
+		"run: interrupted: no further step": {{Kind: engine.Interrupted, Message: "no further step"}},
+
+		"m1 s: changed GET a: sent": inStep("m1", "s", "http-request",
+			engine.Event{Kind: engine.StepIntent, Changes: []engine.Change{{Subject: "GET a", To: "sent"}}}, engine.Event{Kind: engine.StepChanged}),
+		"m1 s: gate passed with a warning\n           warning: w": inStep("m1", "s", "maintenance-window",
+			engine.Event{Kind: engine.StepOK, Guards: "run", Warnings: []string{"w"}}),
 	} {
 		require.Equal(t, "07:00:00 "+want+"\n", journal(t, report.Style{}, events...))
 	}

@@ -58,7 +58,11 @@ func planStep(w io.Writer, step *engine.StepReport, s Style) {
 	case engine.StatusPlanned:
 		fmt.Fprintf(w, "  %-22s %s\n", step.ID, s.paint(yellow, step.Action+place(step.On)))
 		for _, c := range step.Changes {
-			fmt.Fprintf(w, "      %s %s\n", s.paint(yellow, "~"), display.Wrap(Describe(c), s.Width, 8))
+			text := display.Wrap(Describe(c), s.Width, 8)
+			if isScript := step.Object == "command" && strings.Contains(c.Subject, "\n"); isScript {
+				text = "run:" + asPrintedAt(10, "", c.Subject)
+			}
+			fmt.Fprintf(w, "      %s %s\n", s.paint(yellow, "~"), text)
 		}
 	case engine.StatusPending, engine.StatusSkipped:
 		fmt.Fprintf(w, "  %-22s %s\n", step.ID, s.paint(dim, display.Wrap(string(step.Status)+": "+display.Line(step.Reason), s.Width, reasonColumn)))

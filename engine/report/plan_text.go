@@ -237,7 +237,9 @@ const glue = "\x00"
 const lineBreak = "\x01"
 
 // unbroken returns a text that stays on one line when it is wrapped, such as a command.
-func unbroken(text string) string { return strings.ReplaceAll(display.Line(text), " ", glue) }
+func unbroken(text string) string {
+	return strings.ReplaceAll(display.Line(withVisibleBreaks(text)), " ", glue)
+}
 
 // broken returns a wrapped text with its spaces.
 func broken(text string) string { return strings.NewReplacer(glue, " ", lineBreak, " ").Replace(text) }

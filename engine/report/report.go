@@ -133,6 +133,9 @@ func wordsFor(e engine.Event) (color, word, detail string) {
 	case engine.LockLost:
 		return red, "lock lost", e.Error
 	case engine.StepOK:
+		if len(e.Done) == 1 && e.Done[0].To == "undone by hand" {
+			return yellow, "not run:", "undone by hand, as --done says"
+		}
 		if e.Printed == "" {
 			return "", "ok", e.Message
 		}
@@ -145,6 +148,9 @@ func wordsFor(e engine.Event) (color, word, detail string) {
 	case engine.StepIntent:
 		return dim, "changing", summary(e.Changes)
 	case engine.StepChanged:
+		if strings.HasSuffix(e.Message, "as --done says") {
+			return yellow, "not run:", e.Message
+		}
 		return green, "changed", took(e)
 	case engine.StepWaiting:
 		return dim, "waiting", e.Message
@@ -282,8 +288,12 @@ func subjects(changes []engine.Change) string {
 	return strings.Join(names, ", ")
 }
 
+// withVisibleBreaks returns a subject for a single line. A script would mean something else without its line breaks.
+func withVisibleBreaks(subject string) string { return strings.ReplaceAll(subject, "\n", `\n`) }
+
 // Describe returns a change as one line.
 func Describe(c engine.Change) string {
+	c.Subject = withVisibleBreaks(c.Subject)
 	switch {
 	case c.From != "" && c.To != "":
 		return display.Line(c.Subject + ": " + c.From + " -> " + c.To)

@@ -146,7 +146,7 @@ func (t *tally) text(group []*subject, all int, s Style) string {
 	var names, ends []string
 	hosts := group[0].hosts
 	for _, one := range group {
-		names = append(names, one.name)
+		names = append(names, withVisibleBreaks(one.name))
 		ends = append(ends, one.ends...)
 	}
 	text := s.Names(names, mostSubjects)
