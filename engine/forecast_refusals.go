@@ -171,7 +171,7 @@ func (c *earlyCheck) refusalOf(ctx context.Context, s *stepRun, checksStart bool
 		}
 	}
 	// A plan only warns if the play goes on without the host, because no run would follow a plan that has failed.
-	isOnlyWarned := s.plan.Run.Plan && s.play.continues()
+	isOnlyWarned := s.plan.Run.Plan && s.play.continues() && s.play.maxFailures > 0
 	if !checksStart || !c.canJudgeRestart(s) || isOnlyWarned {
 		return nil
 	}

@@ -118,6 +118,9 @@ func TestAPlanOnlyWarnsOfARefusalThatItsPlayTolerates(t *testing.T) {
 	require.NoError(t, rep.Err)
 	require.Empty(t, rep.Steps["m1"][0].Warnings)
 	require.Contains(t, rep.Steps["m3"][0].Warnings[0], "would not start again")
+
+	rep = w.plan(t, "plays: [{name: p, hosts: all, on_failure: isolate, max_failures: 0, steps: [{id: r, action: restart, with: {key: r}}]}]")
+	require.ErrorContains(t, rep.Err, "would not start again")
 }
 
 // hostsWith joins the names of the hosts on which a key is set.

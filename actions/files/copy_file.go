@@ -145,7 +145,7 @@ func (a *CopyFile) Validate() error {
 	case a.To == "controller" && !a.Secret && alwaysHasKey(a.Src):
 		return needsSecret(a.Src)
 	}
-	return refusal.ForNewRuns(cmp.Or(a.checkDest(), a.checkAttributes(mode)))
+	return refusal.ForNewRuns(cmp.Or(a.checkPaths(), a.checkAttributes(mode)))
 }
 
 // MayRestart implements engine.Restarter. The kubelet restarts a component whose manifest changes.

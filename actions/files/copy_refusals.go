@@ -63,10 +63,12 @@ func (a *CopyFile) refusePlannedDirectory(ctx context.Context, p engine.Probe) e
 		"pack it with tar first, as the example fetch-backup does", a.Src))
 }
 
-// checkDest refuses a dest that would become another path than its author has meant.
-func (a *CopyFile) checkDest() error {
+// checkPaths refuses a src or a dest that is another path than its author has meant.
+func (a *CopyFile) checkPaths() error {
 	inHome, hasTilde := strings.CutPrefix(a.Dest, "~/")
 	switch last := path.Base(a.Dest); {
+	case strings.HasSuffix(a.Src, "/"):
+		return display.Errorf("src: %s is a directory, and copy-file copies one file; pack it with tar first, as the example fetch-backup does", a.Src)
 	case hasTilde && a.Users != nil:
 		return display.Errorf("dest: with users, the path begins in each home directory already; write %q", inHome)
 	case last == "." || last == "..":
