@@ -71,18 +71,37 @@ func wordsOfFlags(given *pflag.FlagSet, isWanted func(name string) bool) (words 
 		if f.Shorthand != "" {
 			name = "-" + f.Shorthand
 		}
-		if f.Value.Type() == "bool" {
-			words = append(words, name)
-			return
-		}
-		values := []string{f.Value.String()}
-		if list, ok := f.Value.(pflag.SliceValue); ok {
-			values = list.GetSlice()
-		}
-		for _, v := range values {
-			v, _ = schema.Scrub("", v) // somebody may have set a password
-			words = append(words, name, v)
-		}
+		words = append(words, repeatFlag(f, name, asGiven)...)
 	})
-	return words
+	return withoutSecrets(words)
+}
+
+// repeatFlag returns the arguments that give a flag its present value, under one of its names.
+func repeatFlag(flag *pflag.Flag, name string, form pathForm) (args []string) {
+	values := []string{flag.Value.String()}
+	if flag.Value.Type() == "bool" {
+		if values[0] == "true" {
+			return []string{name}
+		}
+		return nil
+	}
+	if list, ok := flag.Value.(pflag.SliceValue); ok {
+		values = list.GetSlice()
+	}
+	for _, value := range values {
+		if isPath(flag, value) {
+			value = form(value)
+		}
+		args = append(args, name, value)
+	}
+	return args
+}
+
+// withoutSecrets hides what looks like a secret, since somebody may have given a password to --set.
+func withoutSecrets(args []string) (shown []string) {
+	for _, arg := range args {
+		scrubbed, _ := schema.Scrub("", arg)
+		shown = append(shown, scrubbed)
+	}
+	return shown
 }

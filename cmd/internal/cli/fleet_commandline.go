@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"certbook/engine"
-	"certbook/schema"
 	"certbook/schema/display"
 
 	"github.com/spf13/pflag"
@@ -56,38 +55,8 @@ func fleetCommandLine(args, more []string) string {
 func (j *fleetJob) givenFlags(form pathForm, names ...string) (args []string) {
 	j.given.Visit(func(flag *pflag.Flag) {
 		if slices.Contains(names, flag.Name) {
-			args = append(args, repeatFlag(flag, form)...)
+			args = append(args, repeatFlag(flag, "--"+flag.Name, form)...)
 		}
 	})
 	return args
-}
-
-// repeatFlag returns the arguments that give a flag its present value.
-func repeatFlag(flag *pflag.Flag, form pathForm) (args []string) {
-	name, values := "--"+flag.Name, []string{flag.Value.String()}
-	if flag.Value.Type() == "bool" {
-		if values[0] == "true" {
-			return []string{name}
-		}
-		return nil
-	}
-	if list, ok := flag.Value.(pflag.SliceValue); ok {
-		values = list.GetSlice()
-	}
-	for _, value := range values {
-		if isPath(flag, value) {
-			value = form(value)
-		}
-		args = append(args, name, value)
-	}
-	return args
-}
-
-// withoutSecrets hides what looks like a secret, since somebody may have given a password to --set.
-func withoutSecrets(args []string) (shown []string) {
-	for _, arg := range args {
-		scrubbed, _ := schema.Scrub("", arg)
-		shown = append(shown, scrubbed)
-	}
-	return shown
 }
