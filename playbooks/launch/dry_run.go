@@ -3,12 +3,14 @@ package launch
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"certbook/engine"
 	"certbook/playbooks/internal/monitoring"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema"
+	"certbook/schema/advice"
 )
 
 // Plan finds out what a run would change, and writes a log. If the log cannot be written, as on a
@@ -23,8 +25,9 @@ func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
 		j.warnOfUnused(plan)
 		j.warnOfMisfitsElsewhere()
 	}
-	for _, missed := range j.missedCleanups() {
-		j.cluster.noticeOnce("warning: " + nextstep.DescribeMissed(missed))
+	missed := j.missedCleanups()
+	for _, cleanup := range missed {
+		j.cluster.noticeOnce("warning: " + nextstep.DescribeMissed(cleanup))
 	}
 
 	needsLog := j.cluster.opt.Queries
@@ -44,6 +47,12 @@ func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
 	r.LogErr = logErr
 	if log != nil {
 		r.LogErr = cmp.Or(logErr, log.Close())
+	}
+	if refusal := j.cleanupRefusal(missed); refusal != nil && r.Outcome == Due {
+		problem, _ := advice.SplitNext(refusal)
+		r.Report.Outcome, r.Report.Err = engine.OutcomeUnchanged, errors.New(problem)
+		r.Outcome, r.Err = Failed, refusal
+		return r, nil
 	}
 	if !r.hasClosedGate() || r.Outcome == Interrupted {
 		return r, nil

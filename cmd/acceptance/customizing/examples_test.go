@@ -405,4 +405,8 @@ exec "${0%/local/bin/*}/bin/crictl" "$@"`)
 	require.Equal(t, 1, code)
 	require.Regexp(t, "the cleanup hook return (failed|did not finish) on m1", out)
 	require.Equal(t, []string{""}, calls)
+	code, out, _ = runWithExamples(t, s, "plan", "--set", "force=true", "--set", "change=CHG2")
+	require.Equal(t, 1, code)
+	require.Contains(t, out, "no new run begins until the cleanup is done")
+	require.NotContains(t, out, "To do this")
 }
