@@ -21,14 +21,14 @@ const (
 
 // indexed is a run in the index.
 type indexed struct {
-	Stamp      string // of its log when that was read
-	Run        *Run
-	Changed    map[string]string
-	Midway     map[string]bool
-	Replaced   bool
-	HeldBack   bool
-	Left       []string
-	FailedUndo bool
+	Stamp    string // of its log when that was read
+	Run      *Run
+	Changed  map[string]string
+	Midway   map[string]bool
+	Replaced bool
+	HeldBack bool
+	Left     []string
+	LeftHook bool
 }
 
 // Runs returns all runs, oldest first. The errors are those of logs that cannot be read, or of
@@ -50,7 +50,7 @@ func (d Dir) Runs() (Runs, []error) {
 				errs = append(errs, err)
 				continue
 			}
-			entry, grown = indexed{stamp, r, r.changed, r.midway, r.hasReplaced, r.isHeldBack, r.hostsLeft, r.hasFailedUndo}, grown || !r.Running
+			entry, grown = indexed{stamp, r, r.changed, r.midway, r.hasReplaced, r.isHeldBack, r.hostsLeft, r.hasLeftHook}, grown || !r.Running
 		}
 		entry.Run.Log = file
 		if list = append(list, entry.Run); !entry.Run.Running {
@@ -87,7 +87,7 @@ func (d Dir) readIndex() map[string]indexed {
 			return nil
 		}
 		e.Run.changed, e.Run.midway, e.Run.hasReplaced = e.Changed, e.Midway, e.Replaced
-		e.Run.isHeldBack, e.Run.hostsLeft, e.Run.hasFailedUndo = e.HeldBack, e.Left, e.FailedUndo
+		e.Run.isHeldBack, e.Run.hostsLeft, e.Run.hasLeftHook = e.HeldBack, e.Left, e.LeftHook
 		index[e.Run.ID] = e
 	}
 }

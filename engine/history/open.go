@@ -72,13 +72,13 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 	return false
 }
 
-// hasHookUnknownTo reports whether the undo of a step has failed, and a later run lacks an overlay that the step may be from.
-// Such a run says nothing about what the step has left, such as a drained node.
+// hasHookUnknownTo reports whether a hook was not undone, and a later run lacks an overlay that the hook may be from.
+// Such a run says nothing about what the hook has left, such as a drained node.
 func (op Operation) hasHookUnknownTo(later *engine.Invocation) bool {
 	isLacked := func(overlay string) bool { return later == nil || !slices.Contains(later.Overlays, overlay) }
 	in := cmp.Or(op.First().Origin.Invocation, &engine.Invocation{})
-	hasFailedUndo := func(r *Run) bool { return r.hasFailedUndo }
-	return slices.ContainsFunc(op.Attempts, hasFailedUndo) && slices.ContainsFunc(in.Overlays, isLacked)
+	hasLeftHook := func(r *Run) bool { return r.hasLeftHook }
+	return slices.ContainsFunc(op.Attempts, hasLeftHook) && slices.ContainsFunc(in.Overlays, isLacked)
 }
 
 // hasOnlyLeft reports whether a later run of the same playbook has all hosts on which this one has not succeeded.

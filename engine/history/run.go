@@ -27,13 +27,13 @@ type Run struct {
 	Postponed bool              // it has left work to a later run
 	Waits     bool              // see [engine.Report.IsWaiting]
 
-	changed       map[string]string // by host: the first step that started to change it
-	midway        map[string]bool   // hosts where it has stopped or failed before the end
-	hostsLeft     []string          // those on which it has not succeeded
-	hasFailedUndo bool              // see [engine.HostReport].FailedUndo
-	hasReplaced   bool
-	isHeldBack    bool    // see [engine.Report.Holds]
-	joined        Cluster // see [Runs.Join]
+	changed     map[string]string // by host: the first step that started to change it
+	midway      map[string]bool   // hosts where it has stopped or failed before the end
+	hostsLeft   []string          // those on which it has not succeeded
+	hasLeftHook bool              // It has failed on a host, and has not undone what a step of an overlay has changed there.
+	hasReplaced bool
+	isHeldBack  bool    // see [engine.Report.Holds]
+	joined      Cluster // see [Runs.Join]
 }
 
 // Run reads the run that Find returns for a name. A log that was tampered with is an error;
@@ -82,8 +82,19 @@ func read(file string) (*Run, error) {
 		return nil, err
 	}
 	r.addReport(report)
-	r.addActivity(replay.Activity())
+	activity := replay.Activity()
+	r.addActivity(activity)
+	r.hasLeftHook = slices.ContainsFunc(report.Order, func(host string) bool { return leavesHook(report, activity, host) })
 	return r, nil
+}
+
+// leavesHook reports whether a run has failed on a host, and a change of a step from an overlay remains there.
+func leavesHook(report *engine.Report, activity engine.Activity, host string) bool {
+	remains := func(step *engine.StepReport) bool {
+		isOfStep := func(change engine.StepChange) bool { return change.Step == step.ID && !change.Reverted }
+		return step.FromOverlay && step.Status == engine.StatusChanged && slices.ContainsFunc(activity.Hosts[host].Changes, isOfStep)
+	}
+	return report.Hosts[host].Outcome == engine.OutcomePartial && slices.ContainsFunc(report.Steps[host], remains)
 }
 
 func (r *Run) addReport(report *engine.Report) {
@@ -97,7 +108,6 @@ func (r *Run) addReport(report *engine.Report) {
 	hasSucceeded := func(host string) bool { return report.Hosts[host].Outcome == engine.OutcomeOK }
 	r.hostsLeft = slices.DeleteFunc(slices.Clone(report.Order), hasSucceeded)
 	for name, h := range report.Hosts {
-		r.hasFailedUndo = r.hasFailedUndo || len(h.FailedUndo) > 0
 		if h.Outcome != engine.OutcomeOK && h.Outcome != engine.OutcomeReverted {
 			r.midway[name] = true
 		}
