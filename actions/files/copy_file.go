@@ -43,7 +43,7 @@ type CopyFile struct {
 	Merge    string   `yaml:"merge" enum:"|kubeconfig" doc:"kubeconfig: copy only the user entry of src into dest, and keep the rest of dest"`
 	User     string   `yaml:"user" examples:"[kubernetes-admin]" doc:"with merge: name of the entry in dest; by default the one whose certificate has the same common name and CA"`
 	Create   bool     `yaml:"create" default:"true" doc:"create dest if it does not exist; if false, skip it"`
-	Secret   bool     `yaml:"secret" doc:"allow a src with a private key, token or password to be copied between host and controller; the file then has mode 0600, and must be below --exchange on the controller"`
+	Secret   bool     `yaml:"secret" doc:"allow a src with a private key, token or password to be copied between host and controller; the file then has mode 0600; if Certbook sees the secret in it, which it cannot in an archive, it must be below --exchange on the controller"`
 	Optional bool     `yaml:"optional" doc:"if a copy fails, leave its dest unchanged and report a finding instead of failing"`
 
 	// Controller has the record of the files on the controller. actions.Registry sets its run directory.
