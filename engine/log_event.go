@@ -151,7 +151,8 @@ type Invocation struct {
 	Limit     string   `json:"limit,omitempty"`
 	Root      string   `json:"root,omitempty"`
 	Exchange  string   `json:"exchange,omitempty"`
-	Cluster   string   `json:"cluster,omitempty"` // its name
+	Cluster   string   `json:"cluster,omitempty"`    // its name
+	SavedPlan string   `json:"saved_plan,omitempty"` // file of the plan that the run has to match
 
 	SiteOverlays []string `json:"site_overlays,omitempty"` // that a fleet names for the cluster
 

@@ -20,6 +20,8 @@ type goal struct {
 	finish  advice.Advice // It completes the work. It is zero if the error itself says what to do.
 	instead advice.Advice // It is the one alternative, and may be zero.
 
+	pastWindow advice.Advice // It does held-back work at once, if a maintenance window is the reason.
+
 	needsFix   bool // The command would fail again unless somebody removes the cause first.
 	goesBack   bool // The user is undoing a run, or backing out of a rotation.
 	isWayOut   bool // The command has a variable that avoids the failure.
@@ -41,7 +43,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	operation := runs.Operation(run)
 	g := Stopped{Operation: operation, Halfway: operation.Unfinished()}.goal(scope)
 	if rep.Outcome == engine.OutcomeOK {
-		return g.pastWindow(rep)
+		return g.heldBackBy(rep)
 	}
 	if rep.IsDeclined() { // Nothing but the user's answer has held it back.
 		g.finish.Text = display.Message("to continue")
@@ -116,6 +118,10 @@ func (s Stopped) goal(scope advice.Scope) goal {
 		if last.Origin.Undoes == "" && !last.Origin.Repair.HasCommand() {
 			g.finish = again(in, scope)
 		}
+		g.pastWindow = g.finish.With("ignore_window=true").After(display.Message("or, if it cannot wait for the window"))
+		if isPlanStillValid := in.SavedPlan != "" && !last.HasReplaced(); isPlanStillValid { // The plan has the other flags.
+			g.finish = advice.Scope{Access: scope.Access, RunDir: scope.RunDir}.Complete(advice.Run(in.SavedPlan))
+		}
 		g.finish.Text, g.needsFix = display.Message("when nothing holds it back any more, repeat the run"), false
 	case g.finish.Verb == advice.VerbRepair:
 		g.finish.Text = display.Message("finish the repair")
@@ -140,11 +146,11 @@ func (s Stopped) goal(scope advice.Scope) goal {
 	return g
 }
 
-// pastWindow returns the goal with the alternative to ignore a maintenance window, if one has postponed the run.
-func (g goal) pastWindow(rep *engine.Report) goal {
+// heldBackBy returns the goal with the alternative to ignore a maintenance window, if one has postponed the run.
+func (g goal) heldBackBy(rep *engine.Report) goal {
 	isWindow := func(hold engine.Hold) bool { return !hold.Until.IsZero() }
 	if slices.ContainsFunc(rep.Holds(), isWindow) {
-		g.instead = g.finish.With("ignore_window=true").After(display.Message("or, if it cannot wait for the window"))
+		g.instead = g.pastWindow
 	}
 	return g
 }

@@ -71,7 +71,7 @@ func (c Cluster) heldBackGoal(runs history.Runs, last *history.Run, scope advice
 	if !stopped.isHeldBack() || len(c.Postponed) == 0 && !asksForMore {
 		return goal{}
 	}
-	return stopped.loggedGoal(scope).pastWindow(stopped.lastReport())
+	return stopped.loggedGoal(scope).heldBackBy(stopped.lastReport())
 }
 
 // recommendFromLogs is [Cluster.Recommend] for an operation that was killed, or after which more has happened.

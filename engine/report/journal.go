@@ -68,6 +68,7 @@ func writeOrigin(w io.Writer, e engine.Event, origin *engine.Origin, s Style) {
 		{"limit", given.Limit},
 		{"overlays", list(given.SiteOverlays, given.Overlays)},
 		{"variables", list(given.Vars, given.Set)},
+		{"saved plan", given.SavedPlan},
 		{"resumes", origin.Resumes},
 		{"rolls back", origin.Undoes},
 		{"rollout", given.Rollout},
@@ -138,7 +139,7 @@ func (n *entry) write(w io.Writer, user string, s Style) {
 		return
 	}
 	subject := strings.TrimSpace(cmp.Or(e.Host, "run") + " " + e.Step + place(e.On))
-	if e.Error != "" || e.Kind == engine.Interrupted {
+	if isSentence := e.Error != "" || e.Kind == engine.Interrupted || e.Kind == engine.LockTakenOver; isSentence {
 		word += ":"
 	}
 	text := strings.TrimSpace(subject + ": " + word + " " + s.Text(detail))

@@ -106,7 +106,7 @@ func TestJournalLinesOfGatesAndOtherEvents(t *testing.T) {
 		"m1 s: skipped disabled: no":        inStep("m1", "s", "assert", engine.Event{Kind: engine.StepSkipped, Disabled: true, Message: "disabled: no"}),
 		"m1 s: unfinished a":                inStep("m1", "s", "renew-certs", engine.Event{Kind: engine.StepIntent, Changes: []engine.Change{{Subject: "a"}}}),
 		"m1 s: ok\n           warning: w":   inStep("m1", "s", "assert", engine.Event{Kind: engine.StepOK, Warnings: []string{"w"}}),
-		"m1: lock taken over by force":      {{Kind: engine.LockTakenOver, Host: "m1", Message: "by force"}},
+		"m1: lock taken over: by force":     {{Kind: engine.LockTakenOver, Host: "m1", Message: "by force"}},
 		"run: interrupted: no further step": {{Kind: engine.Interrupted, Message: "no further step"}},
 
 		"m1 s: changed GET a: sent": inStep("m1", "s", "http-request",

@@ -54,6 +54,7 @@ func (o *Options) absoluteInvocation(playbook string) (*engine.Invocation, error
 		in.AnsibleConfig = absolute(in.AnsibleConfig)
 	}
 	in.Root = absolute(in.Root)
+	in.SavedPlan = absolute(in.SavedPlan)
 	in.Inventory = absoluteIfFile(in.Inventory)
 	in.MoreInventories = mapped(in.MoreInventories, absoluteIfFile)
 	in.Vars = mapped(in.Vars, absolute)
@@ -75,6 +76,7 @@ func (o *Options) typedInvocation(playbook string) *engine.Invocation {
 		Set:          o.Set,
 		Limit:        o.Limit,
 		Exchange:     o.Exchange,
+		SavedPlan:    o.SavedPlan,
 		Fleet:        o.Fleet,
 		Rollout:      o.Rollout,
 	}

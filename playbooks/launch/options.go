@@ -27,6 +27,8 @@ type Options struct {
 	Fleet   string // name of the fleet whose rollout starts the run, for the log; "" outside of rollouts
 	Rollout string // ID of that rollout
 
+	SavedPlan string // file of the plan with which the caller has compared the run, for the log and the advice
+
 	Yes       bool // answer yes where a playbook asks for confirmation
 	BreakLock bool // take over the locks that any other run has left behind
 	Queries   bool // let a plan run the read-only programs of documents

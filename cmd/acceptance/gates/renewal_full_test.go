@@ -237,3 +237,21 @@ func TestTaskGoesWithoutVariableOfAnotherSite(t *testing.T) {
 		require.Equal(t, assignment == "change=CHG1", strings.Contains(p.Errors.String(), "goes without it"))
 	}
 }
+
+// TestHeldBackSavedPlanIsRepeated requires that the advice does not lead past the plan that somebody has approved.
+func TestHeldBackSavedPlanIsRepeated(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"postpone", "approval"} {
+		r := row{newSite(t), kind, "before_run"}
+		r.write("note.yaml", playbook)
+		r.followFile()
+		r.run("plan --run-queries --out plan.json" + documents)
+		_, said := r.run("run plan.json --yes")
+		command := "run " + r.path("plan.json")
+		require.Contains(t, said, "repeat the run: certbook "+command+"\n")
+		r.write("open", "")
+		r.requireFinished(command)
+		_, said = r.run("audit show")
+		require.Regexp(t, `saved plan +\S+/plan.json`, said)
+	}
+}

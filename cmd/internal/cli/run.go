@@ -196,9 +196,6 @@ func (l job) finish(ctx context.Context, rep result) error {
 		fmt.Fprintln(std.err, display.Fix(style.Scope.Text(display.English, line), style.Width, 2))
 	}
 	if rep.Outcome == launch.Postponed { // It has no error that could carry them.
-		if l.expected != nil && len(rep.Next) > 0 { // Only the same command keeps to the saved plan.
-			rep.Next[0] = display.Message("when nothing holds it back any more, repeat this command")
-		}
 		for _, step := range rep.Next {
 			fmt.Fprintln(std.err, nextLine(step, style))
 		}
