@@ -133,7 +133,7 @@ func wordsFor(e engine.Event) (color, word, detail string) {
 	case engine.LockLost:
 		return red, "lock lost", e.Error
 	case engine.StepOK:
-		if len(e.Done) == 1 && e.Done[0].To == "undone by hand" {
+		if isUndoneByHand := len(e.Done) == 1 && e.Done[0].Subject == e.Undoes; isUndoneByHand {
 			return yellow, "not run:", "undone by hand, as --done says"
 		}
 		if e.Printed == "" {
@@ -148,7 +148,7 @@ func wordsFor(e engine.Event) (color, word, detail string) {
 	case engine.StepIntent:
 		return dim, "changing", summary(e.Changes)
 	case engine.StepChanged:
-		if strings.HasSuffix(e.Message, "as --done says") {
+		if isDeclaredDone := e.Message != "" && e.Guards == ""; isDeclaredDone {
 			return yellow, "not run:", e.Message
 		}
 		return green, "changed", took(e)
@@ -270,7 +270,7 @@ func took(e engine.Event) string {
 
 func summary(changes []engine.Change) string {
 	if len(changes) == 1 {
-		return Describe(changes[0])
+		return describeScript(changes[0])
 	}
 	return subjects(changes)
 }
@@ -291,9 +291,14 @@ func subjects(changes []engine.Change) string {
 // withVisibleBreaks returns a subject for a single line. A script would mean something else without its line breaks.
 func withVisibleBreaks(subject string) string { return strings.ReplaceAll(subject, "\n", `\n`) }
 
+// describeScript is [Describe] for a change whose subject may be a script.
+func describeScript(c engine.Change) string {
+	c.Subject = withVisibleBreaks(c.Subject)
+	return Describe(c)
+}
+
 // Describe returns a change as one line.
 func Describe(c engine.Change) string {
-	c.Subject = withVisibleBreaks(c.Subject)
 	switch {
 	case c.From != "" && c.To != "":
 		return display.Line(c.Subject + ": " + c.From + " -> " + c.To)

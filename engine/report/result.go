@@ -272,7 +272,7 @@ func steps(w io.Writer, rep *engine.Report, s Style) {
 		fmt.Fprintf(w, "%s: %s\n", display.Line(host), s.outcome(rep.Hosts[host].Outcome))
 		for _, step := range rep.Steps[host] {
 			for _, c := range step.Done {
-				fmt.Fprintf(w, "  %-22s %s\n", step.ID, display.Wrap(Describe(c), s.Width, reasonColumn))
+				fmt.Fprintf(w, "  %-22s %s\n", step.ID, display.Wrap(describeScript(c), s.Width, reasonColumn))
 			}
 			for _, dir := range step.Removed {
 				fmt.Fprintf(w, "  %-22s %s: removed\n", step.ID, display.Line(dir))
