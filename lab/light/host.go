@@ -79,11 +79,14 @@ func Start(tb testing.TB, opt Options) *Host {
 // addSystemFiles adds what a machine has beside the files of kubeadm.
 func (h *Host) addSystemFiles(tb testing.TB, opt Options) {
 	tb.Helper()
-	for _, dir := range []string{"/run/light", "/home", "/var/backups", "/var/log", "/var/tmp", "/usr/local/bin"} {
+	for _, dir := range []string{"/run/light", "/run/containerd", "/home", "/var/backups", "/var/log", "/var/tmp", "/usr/local/bin"} {
 		require.NoError(tb, os.MkdirAll(h.Path(dir), 0o755))
 	}
 	h.Write(tb, "/etc/hostname", []byte(h.Node+"\n"))
 	h.Write(tb, "/etc/hosts", fmt.Appendf(nil, "127.0.0.1 localhost\n%s %s %s\n", h.Address, h.Node, opt.Endpoint))
+	// Without these two files no kubelet could start a container, so Certbook would refuse each restart.
+	h.Write(tb, "/etc/resolv.conf", []byte("nameserver 127.0.0.1\n"))
+	h.Write(tb, "/run/containerd/containerd.sock", nil)
 	// kubeadm has run under another host name. On this host it would not have set the flag.
 	const flags = "/var/lib/kubelet/kubeadm-flags.env"
 	h.Write(tb, flags, bytes.ReplaceAll(h.Read(tb, flags), []byte("--hostname-override="+h.Node), nil))
