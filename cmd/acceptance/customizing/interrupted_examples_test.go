@@ -29,6 +29,7 @@ func rollBack(t *testing.T, s clitest.Customized, before map[string]string) {
 	logs := s.Runs().Logs()
 	s.Exits(t, 0, "certbook", "rollback", "--yes", logs[len(logs)-1])
 	require.Empty(t, s.ChangedSince(t, before), "the rollback undoes all attempts")
+	require.NoDirExists(t, "certbook-exchange", "it keeps no secret outside of the run's --exchange")
 }
 
 // TestHalfRenewedCluster plans the rest of a renewal of two masters, and tries to undo it while etcd
