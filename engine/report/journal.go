@@ -139,7 +139,8 @@ func (n *entry) write(w io.Writer, user string, s Style) {
 		return
 	}
 	subject := strings.TrimSpace(cmp.Or(e.Host, "run") + " " + e.Step + place(e.On))
-	if isSentence := e.Error != "" || e.Kind == engine.Interrupted || e.Kind == engine.LockTakenOver; isSentence {
+	givesReason := e.Error != "" || word == notRun || e.Kind == engine.Interrupted || e.Kind == engine.LockTakenOver
+	if givesReason {
 		word += ":"
 	}
 	text := strings.TrimSpace(subject + ": " + word + " " + s.Text(detail))

@@ -121,6 +121,9 @@ func runOrPlan(origin *engine.Origin) string {
 	return "run"
 }
 
+// notRun is the word for a step that a person has declared done.
+const notRun = "not run"
+
 // wordsFor says what has happened to a step or a host. The word is "" if the event needs no line.
 func wordsFor(e engine.Event) (color, word, detail string) {
 	switch e.Kind {
@@ -134,7 +137,7 @@ func wordsFor(e engine.Event) (color, word, detail string) {
 		return red, "lock lost", e.Error
 	case engine.StepOK:
 		if isUndoneByHand := len(e.Done) == 1 && e.Done[0].Subject == e.Undoes; isUndoneByHand {
-			return yellow, "not run:", "undone by hand, as --done says"
+			return yellow, notRun, "undone by hand, as --done says"
 		}
 		if e.Printed == "" {
 			return "", "ok", e.Message
@@ -149,7 +152,7 @@ func wordsFor(e engine.Event) (color, word, detail string) {
 		return dim, "changing", summary(e.Changes)
 	case engine.StepChanged:
 		if isDeclaredDone := e.Message != "" && e.Guards == ""; isDeclaredDone {
-			return yellow, "not run:", e.Message
+			return yellow, notRun, e.Message
 		}
 		return green, "changed", took(e)
 	case engine.StepWaiting:
