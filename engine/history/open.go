@@ -75,6 +75,9 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 // hasHookUnknownTo reports whether a hook was not undone, and a later run lacks an overlay that the hook may be from.
 // Such a run says nothing about what the hook has left, such as a drained node.
 func (op Operation) hasHookUnknownTo(later *engine.Invocation) bool {
+	if op.First().Origin.Undoes != "" { // The overlays of a rollback fit no other playbook, and a repair must end it.
+		return false
+	}
 	isLacked := func(overlay string) bool { return later == nil || !slices.Contains(later.Overlays, overlay) }
 	in := cmp.Or(op.First().Origin.Invocation, &engine.Invocation{})
 	hasLeftHook := func(r *Run) bool { return r.hasLeftHook }

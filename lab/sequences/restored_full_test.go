@@ -63,7 +63,7 @@ func TestTheWayBackIsRecorded(t *testing.T) {
 	require.NotContains(t, plan.output, "stage=drop")
 
 	c.do("window m2-sign run rotate-ca stage=back" + cas)
-	for _, output := range []string{c.last().output, c.checkOutput(), c.ask("status").output} {
+	for _, output := range []string{c.last().output + c.last().errors, c.checkOutput(), c.ask("status").output} {
 		require.Contains(t, output, "stage=back")
 		require.NotRegexp(t, "stage=(sign|drop)", output)
 	}
