@@ -2,13 +2,13 @@ package view
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"time"
 
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // Summary returns a rollout as a [FleetDocument] has it. command continues the rollout.
@@ -187,12 +187,12 @@ func (d *FleetDocument) waysOut(l display.Language) (ways [][2]string) {
 	return append(ways, [2]string{l.Say("or accept the risk, and go on:"), command + " " + engine.Command{Argv: flags}.Line()})
 }
 
-// stageFlag matches the flag that has chosen the stage of a rotation.
-var stageFlag = regexp.MustCompile(` --set[ =]stage=\w+`)
+// stageFlag matches the flag that has chosen the stage of a rotation. The record of a rollout has its command as a text.
+var stageFlag = lazy.Regexp(` --set[ =]stage=\w+`)
 
 // nextStageCommand returns the command that takes a rotation to its next stage.
 func (r *FleetRollout) nextStageCommand() string {
-	return stageFlag.ReplaceAllString(r.Command, "") + " --set stage=" + r.NextStage
+	return stageFlag().ReplaceAllString(r.Command, "") + " --set stage=" + r.NextStage
 }
 
 // rollbackConclusion says where a rollback stands.
