@@ -151,8 +151,11 @@ type Invocation struct {
 	Limit     string   `json:"limit,omitempty"`
 	Root      string   `json:"root,omitempty"`
 	Exchange  string   `json:"exchange,omitempty"`
-	Cluster   string   `json:"cluster,omitempty"`    // its name
-	SavedPlan string   `json:"saved_plan,omitempty"` // file of the plan that the run has to match
+	Cluster   string   `json:"cluster,omitempty"` // its name
+
+	// A run may have to match a saved plan. At most one of these names its file.
+	SavedPlan string `json:"saved_plan,omitempty"` // The plan was named in place of the playbook, and has set all flags.
+	Expect    string `json:"expect,omitempty"`     // The plan was given with --expect, beside the other flags.
 
 	SiteOverlays []string `json:"site_overlays,omitempty"` // that a fleet names for the cluster
 

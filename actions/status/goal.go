@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"certbook/actions"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/engine/saved"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -119,8 +121,8 @@ func (s Stopped) goal(scope advice.Scope) goal {
 			g.finish = again(in, scope)
 		}
 		g.pastWindow = g.finish.With("ignore_window=true").After(display.Message("or, if it cannot wait for the window"))
-		if isPlanStillValid := in.SavedPlan != "" && !last.HasReplaced(); isPlanStillValid { // The plan has the other flags.
-			g.finish = advice.Scope{Access: scope.Access, RunDir: scope.RunDir}.Complete(advice.Run(in.SavedPlan))
+		if !last.HasReplaced() { // Otherwise a saved plan is out of date.
+			g.finish = withSavedPlan(g.finish, in, scope)
 		}
 		g.finish.Text, g.needsFix = display.Message("when nothing holds it back any more, repeat the run"), false
 	case g.finish.Verb == advice.VerbRepair:
@@ -144,6 +146,24 @@ func (s Stopped) goal(scope advice.Scope) goal {
 		g.finish, g.instead, g.needsFix = s.newRun(scope), s.Undo(scope), false
 	}
 	return g
+}
+
+// withSavedPlan returns the command that repeats a run, bound to the saved plan that the run had to match.
+// The command stays as it is if there was no such plan, or if its file is gone.
+func withSavedPlan(command advice.Advice, in *engine.Invocation, scope advice.Scope) advice.Advice {
+	plan, _, err := saved.Read(cmp.Or(in.SavedPlan, in.Expect))
+	if err != nil {
+		return command
+	}
+	if in.SavedPlan != "" { // The plan has the other flags.
+		return advice.Scope{Access: scope.Access, RunDir: scope.RunDir}.Complete(advice.Run(in.SavedPlan))
+	}
+	flags := append(command.Flags.List(), "--expect", in.Expect)
+	if plan.Queries { // Only a run with --yes can match such a plan, so the user has given that flag.
+		flags = append(flags, "--yes")
+	}
+	command.Flags = advice.Join(flags...)
+	return command
 }
 
 // heldBackBy returns the goal with the alternative to ignore a maintenance window, if one has postponed the run.

@@ -68,7 +68,7 @@ func writeOrigin(w io.Writer, e engine.Event, origin *engine.Origin, s Style) {
 		{"limit", given.Limit},
 		{"overlays", list(given.SiteOverlays, given.Overlays)},
 		{"variables", list(given.Vars, given.Set)},
-		{"saved plan", given.SavedPlan},
+		{"saved plan", cmp.Or(given.SavedPlan, given.Expect)},
 		{"resumes", origin.Resumes},
 		{"rolls back", origin.Undoes},
 		{"rollout", given.Rollout},

@@ -55,6 +55,7 @@ func (o *Options) absoluteInvocation(playbook string) (*engine.Invocation, error
 	}
 	in.Root = absolute(in.Root)
 	in.SavedPlan = absolute(in.SavedPlan)
+	in.Expect = absolute(in.Expect)
 	in.Inventory = absoluteIfFile(in.Inventory)
 	in.MoreInventories = mapped(in.MoreInventories, absoluteIfFile)
 	in.Vars = mapped(in.Vars, absolute)
@@ -77,6 +78,7 @@ func (o *Options) typedInvocation(playbook string) *engine.Invocation {
 		Limit:        o.Limit,
 		Exchange:     o.Exchange,
 		SavedPlan:    o.SavedPlan,
+		Expect:       o.Expect,
 		Fleet:        o.Fleet,
 		Rollout:      o.Rollout,
 	}

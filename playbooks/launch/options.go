@@ -27,7 +27,9 @@ type Options struct {
 	Fleet   string // name of the fleet whose rollout starts the run, for the log; "" outside of rollouts
 	Rollout string // ID of that rollout
 
-	SavedPlan string // file of the plan with which the caller has compared the run, for the log and the advice
+	// The caller may have compared the run with a saved plan. The log records its file, as [engine.Invocation] says.
+	SavedPlan string
+	Expect    string
 
 	Yes       bool // answer yes where a playbook asks for confirmation
 	BreakLock bool // take over the locks that any other run has left behind

@@ -255,3 +255,20 @@ func TestHeldBackSavedPlanIsRepeated(t *testing.T) {
 		require.Regexp(t, `saved plan +\S+/plan.json`, said)
 	}
 }
+
+// A plan from another run directory cannot be run by itself. So the advice keeps --expect and the other flags.
+func TestHeldBackExpectedPlanIsRepeated(t *testing.T) {
+	t.Parallel()
+	for planFlag, ending := range map[string]string{"": "", " --run-queries": " --yes"} {
+		r := row{newSite(t), "postpone", "before_run"}
+		r.write("note.yaml", playbook)
+		r.followFile()
+		code, said := r.run("plan --out plan.json --run-dir " + t.TempDir() + planFlag + documents)
+		require.Zero(t, code, said)
+		_, said = r.run("run --expect plan.json --yes" + documents)
+		command := advised(said, "")
+		require.True(t, strings.HasSuffix(command, " --expect "+r.path("plan.json")+ending), said)
+		r.write("open", "")
+		r.requireFinished(command)
+	}
+}

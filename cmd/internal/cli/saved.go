@@ -56,7 +56,7 @@ func expectedPlan(docs *launch.Options, opt options, playbook *string) (*saved.P
 	case opt.forTimer:
 		return nil, usageError{display.Errorf("--unattended: cannot be used with a saved plan")}
 	case opt.expect != "":
-		docs.SavedPlan = file
+		docs.Expect = file
 		docs.Queries = plan.Queries && opt.yes // otherwise a plan from somebody else could run programs before the question
 		return plan, nil
 	case len(docs.Flags(docs.Inventory)) > 0 || docs.Root != "/" || docs.Limit != "" || len(docs.Overlays)+len(docs.Vars)+len(docs.Set) > 0:
