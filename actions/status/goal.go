@@ -87,9 +87,6 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		g.instead = g.overruling(assignment, rep, origin, scope)
 	}
 	g.finish.BreakLock = g.finish.BreakLock || origin.BreakLock && g.finish.Verb == advice.VerbRun
-	if g.instead.Command() == g.finish.Command() {
-		g.instead = advice.Advice{}
-	}
 	return g
 }
 
@@ -127,6 +124,9 @@ func (s Stopped) goal(scope advice.Scope) goal {
 		g.finish.Text, g.needsFix = display.Message("when nothing holds it back any more, repeat the run"), false
 	case g.finish.Verb == advice.VerbRepair:
 		g.finish.Text = display.Message("finish the repair")
+	case s.isOvertakenRollback():
+		g.finish, g.needsFix = scope.Complete(closingCheck()), false
+		g.finish.Text = display.Message("a later run has replaced the files, so the rollback cannot be finished; undo the rest by hand, then say so")
 	case g.finish.Verb == advice.VerbRollback:
 		g.finish.Text = display.Message("finish the rollback")
 		if last.Resumable() && s.editedDocument() == "" {

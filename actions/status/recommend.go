@@ -46,6 +46,9 @@ func (c Cluster) choose(g goal, before []advice.Step, scope advice.Scope) []advi
 	if g.finish.Verb == advice.VerbRepair {
 		repair = g.finish
 	}
+	if g.instead.Command() == g.finish.Command() {
+		g.instead = advice.Advice{}
+	}
 	needsRepair := slices.ContainsFunc(before, isRepair)
 	if g.goesBack { // Each command of a route leads forward.
 		before = slices.DeleteFunc(slices.Clone(before), func(s advice.Step) bool { return s.Advice.HasCommand() })

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"certbook/actions"
 	"certbook/actions/internal/model/diagnosis"
@@ -53,13 +52,11 @@ const rollbackPlaybook = "rollback"
 // Finish returns the command that takes the operation to its end, or the zero value if there is none. It keeps the
 // direction in which the user was going: once somebody has begun to undo the operation, it is the rollback.
 func (s Stopped) Finish(scope advice.Scope) advice.Advice {
-	r := s.Last()
-	if n := len(s.Rollbacks); n > 0 && s.Rollbacks[n-1].Started.After(r.Started) && CanBeUndone(r) {
-		r = s.Rollbacks[n-1]
-	}
-	switch {
+	switch r := s.leadingRun(); {
 	case r.Origin.Repair.HasCommand(): // The run was only one of its steps.
 		return r.Origin.Repair
+	case s.isOvertakenRollback():
+		return advice.Advice{}
 	case r.Origin.Undoes != "":
 		return s.rollbackAgain(r, scope)
 	case s.isBackedOutSince():
@@ -68,6 +65,15 @@ func (s Stopped) Finish(scope advice.Scope) advice.Advice {
 		return s.command(advice.Resume(r.ID), scope)
 	}
 	return advice.Advice{}
+}
+
+// leadingRun returns the last attempt, or the rollback with which somebody has begun to undo it.
+func (s Stopped) leadingRun() *history.Run {
+	r := s.Last()
+	if n := len(s.Rollbacks); n > 0 && s.Rollbacks[n-1].Started.After(r.Started) && CanBeUndone(r) {
+		return s.Rollbacks[n-1]
+	}
+	return r
 }
 
 // command completes the advice to resume the operation or to roll it back. Those commands take the inventory from the
@@ -104,7 +110,7 @@ func isLimited(rollback *history.Run) bool {
 
 // Undo returns the command that undoes the operation, or the zero value if that would be refused.
 func (s Stopped) Undo(scope advice.Scope) advice.Advice {
-	if r := s.Last(); r.Origin.Undoes == "" && CanBeUndone(r) {
+	if r := s.Last(); r.Origin.Undoes == "" && CanBeUndone(r) && !s.isOverwritten() {
 		return s.command(advice.Rollback(r.ID), scope).After(display.Message("or undo it"))
 	}
 	return advice.Advice{}
@@ -130,36 +136,6 @@ func (s Stopped) loggedGoal(scope advice.Scope) goal {
 		g.finish = byHand
 	}
 	return g
-}
-
-// CanBeUndone reports whether a rollback of a run and its earlier attempts has a chance. It has none once a
-// rotation was to drop its old key, or if it would bring back a certificate that has expired.
-func CanBeUndone(r *history.Run) bool {
-	activity, _ := history.DirOf(r.Log).Activity(r.ID) // If the log cannot be read, the rollback says so.
-	return !dropsOldKey(activity) && !replacesExpired(activity, time.Now())
-}
-
-// dropsOldKey reports whether an operation was to drop the old key of a rotation.
-func dropsOldKey(activity engine.Activity) bool {
-	return slices.ContainsFunc(activity.Outputs, func(outputs engine.LoggedOutputs) bool {
-		return actions.RoleOf(outputs.Action) == engine.RolePlansRotation && outputs.Values["drop"] == true
-	})
-}
-
-// replacesExpired reports whether an operation has begun to replace a certificate that has expired by now.
-func replacesExpired(activity engine.Activity, now time.Time) bool {
-	hasExpired := func(c engine.Change) bool {
-		end, err := time.Parse(time.RFC3339, c.Before["not_after"])
-		return err == nil && end.Before(now)
-	}
-	for _, host := range activity.Hosts {
-		for _, change := range host.Changes {
-			if slices.ContainsFunc(change.Intended, hasExpired) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // Circumstances returns what the diagnosis needs to know beside the hosts: the operation that has stopped on the
@@ -270,7 +246,7 @@ func failedStepIn(rep *engine.Report) (host string, step *engine.StepReport) {
 // failedAgain returns what a person must do if a step has failed in a resumed run, and no later run has changed the
 // cluster. One more resume would fail in the same way. For a rollback, see undoByHand. Otherwise it returns the zero value.
 func (s Stopped) failedAgain(scope advice.Scope) advice.Advice {
-	if s.Last().Origin.Undoes != "" && s.hasFailed() {
+	if s.Last().Origin.Undoes != "" && s.hasFailed() && !s.isOverwritten() {
 		return s.undoByHand()
 	}
 	isResumed := s.Last().Origin.Resumes != "" && s.Finish(scope).Verb == advice.VerbResume
@@ -327,6 +303,9 @@ func (s Stopped) unfinished() Unfinished {
 	}
 	if s.hasFailed() {
 		u.failure = report.Failures(rep)
+	}
+	if s.isOvertakenRollback() { // Its error may advise a rollback, which would be refused now.
+		u.failure = cmp.Or(s.leftToUndoByHand(), u.failure)
 	}
 	return u
 }

@@ -59,9 +59,14 @@ func (c *Cluster) SetUnfinished(open []history.Operation, flags string) {
 
 // finishedByHand returns the command that closes all unfinished operations on the cluster.
 func (c Cluster) finishedByHand() advice.Advice {
-	check := c.command(advice.Run(advice.CheckOnly))
+	return c.command(closingCheck()).After(display.Message("or, if you have done the rest by hand"))
+}
+
+// closingCheck returns the run that changes nothing, and takes the place of all unfinished operations.
+func closingCheck() advice.Advice {
+	check := advice.Run(advice.CheckOnly)
 	check.BreakLock = true
-	return check.After(display.Message("or, if you have done the rest by hand"))
+	return check
 }
 
 func (c Cluster) isUnfinished(run string) bool {
