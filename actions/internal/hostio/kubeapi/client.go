@@ -119,6 +119,12 @@ func IsNotFound(err error) bool {
 	return errors.As(err, &exit) && strings.Contains(exit.Stderr, "(NotFound)")
 }
 
+// IsUnreachable reports whether a request of a [Client] has failed because no API server has answered.
+// It looks for kubectl's words in the whole error, because a shortened one has no [engine.ExitError].
+func IsUnreachable(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "Unable to connect to the server")
+}
+
 // LacksRawReplace reports whether [Client.Replace] has failed because the host's kubectl is older than 1.16.
 func LacksRawReplace(err error) bool { return LacksFlag(err, "--raw") }
 

@@ -37,7 +37,12 @@ token, except those of Kubernetes' own service accounts. It changes nothing.`,
 const maxListed = 5 * node.MaxNamed
 
 // Check implements engine.Action.
-func (a *findOutsiders) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+func (a *findOutsiders) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	return afterRestart(ctx, func() (engine.Result, error) { return a.find(ctx, p) })
+}
+
+// find returns a finding for each kind of user outside the cluster.
+func (a *findOutsiders) find(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	if slices.Contains(a.Names, pki.ClusterCA) {
 		subjects, err := boundSubjects(ctx, p)
 		if err != nil {

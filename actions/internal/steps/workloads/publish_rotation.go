@@ -222,7 +222,7 @@ func (a *publishRotation) Check(ctx context.Context, p engine.Probe) (res engine
 	if a.BeforeRestart && slices.ContainsFunc(a.Rotations, func(r pki.Rotation) bool { return r.Name == pki.ClusterCA }) {
 		return engine.Result{Outputs: published{AwaitsRestart: true}, Findings: []engine.Finding{a.askForRestart()}}, nil
 	}
-	u, err := a.findUpdate(ctx, p)
+	u, err := afterRestart(ctx, func() (update, error) { return a.findUpdate(ctx, p) })
 	if err != nil {
 		return res, err
 	}

@@ -101,7 +101,8 @@ func (a *updateCopies) Check(ctx context.Context, p engine.Probe) (res engine.Re
 	if kubeapi.Simulated(p) || next == "" && len(a.Update) == 0 {
 		return res, nil
 	}
-	if a.copies, err = a.search().find(ctx, p); err != nil {
+	a.copies, err = afterRestart(ctx, func() ([]caCopy, error) { return a.search().find(ctx, p) })
+	if err != nil {
 		return res, err
 	}
 	if err := a.search().requireNoneBreaks(a.copies, next, rolling{}); err != nil {
