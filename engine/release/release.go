@@ -8,7 +8,7 @@ import (
 )
 
 // Number is the number of this source. Between releases, it is that of the next one followed by -dev.
-const Number = "0.11.0"
+const Number = "0.12.0-dev"
 
 // Release is a commit that was released.
 type Release struct {
@@ -28,6 +28,7 @@ var Earlier = []Release{
 	{Number: "0.8.0", Commit: "9f3a91e"},
 	{Number: "0.9.0", Commit: "f2ee78d"},
 	{Number: "0.10.0", Commit: "b840112"},
+	{Number: "0.11.0", Commit: "13b6a3f"},
 }
 
 // archived is replaced with the commit by 'git archive', because .gitattributes says so.
