@@ -58,7 +58,9 @@ func TestRefusedWithStatus200(t *testing.T) {
 	for answer, want := range map[string]string{
 		"Webhook message delivery failed with error: Microsoft Teams endpoint returned HTTP error 413 with ContextId x": `"Microsoft Teams endpoint returned HTTP error 413"`,
 		`{"ok": false, "error": "channel_not_found"}`:                                                                   `"channel_not_found"`,
-		`{"ok": true}`: "", "ok": "", "1": "", "": "", `{"id": "x"}`: "",
+		`{"errcode": 310000, "errmsg": "no keyword"}`:                                                                   `"errcode 310000: no keyword"`,
+		`{"errcode": 0, "errmsg": "ok"}`:                                                                                "",
+		`{"ok": true}`:                                                                                                  "", "ok": "", "1": "", "": "", `{"id": "x"}`: "",
 	} {
 		url := serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, answer) })
 		err := config(t, "- webhook: %s", url).Send(t.Context(), message)[0].Err
@@ -186,7 +188,7 @@ func TestLimitsOfChats(t *testing.T) {
 	for _, filler := range []string{"x", "<", "인"} {
 		long := message
 		long.Text = "the title\n\n" + strings.Repeat("m1: "+strings.Repeat(filler, 100)+"\n    rm -r /one/two\n", 300) + "\nto finish the run: certbook resume 1"
-		for service, most := range map[string]struct{ text, request int }{"slack": {4000, 16000}, "office": {14000, 14000}, "ntfy": {4095, 8191}} {
+		for service, most := range map[string]struct{ text, request int }{"slack": {4000, 16000}, "powerplatform": {14000, 14000}, "ntfy": {4095, 8191}} {
 			url, got := server(t)
 			require.NoError(t, recipe(t, service, url).send(t.Context(), long))
 			require.LessOrEqual(t, len(got()[0].body), most.request, service)

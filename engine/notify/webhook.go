@@ -74,18 +74,28 @@ func (c *Channel) try(ctx context.Context, m Message, body []byte) (request.Resp
 }
 
 // refusal returns an error for the answers of services that have the status 200 whatever happens:
-// the connectors of Teams, and Slack's Web API.
+// the connectors of Teams, Slack's Web API, DingTalk and WeCom.
 func refusal(body []byte) error {
-	var slack struct {
-		OK    *bool  `json:"ok"`
-		Error string `json:"error"`
-	}
-	if why, found := strings.CutPrefix(string(body), "Webhook message delivery failed with error: "); found {
-		slack.Error, _, _ = strings.Cut(why, " with ContextId")
-	} else if json.Unmarshal(body, &slack) != nil || slack.OK == nil || *slack.OK {
+	answer := struct {
+		OK      bool        `json:"ok"`
+		Error   string      `json:"error"`
+		Code    json.Number `json:"errcode"`
+		Message string      `json:"errmsg"`
+	}{OK: true, Code: "0"}
+	why, isOfTeams := strings.CutPrefix(string(body), "Webhook message delivery failed with error: ")
+	switch {
+	case isOfTeams:
+		why, _, _ = strings.Cut(why, " with ContextId")
+	case json.Unmarshal(body, &answer) != nil:
+		return nil
+	case answer.Code != "0":
+		why = fmt.Sprintf("errcode %s: %s", answer.Code, answer.Message)
+	case !answer.OK:
+		why = answer.Error
+	default:
 		return nil
 	}
-	return fmt.Errorf("the server has not taken it: %q", display.Short(slack.Error, 100))
+	return fmt.Errorf("the server has not taken it: %q", display.Short(why, 100))
 }
 
 // sign adds the headers of Standard Webhooks.
