@@ -105,9 +105,13 @@ func (j *judgement) compareWithPredecessor(before, after *x509.Certificate, now 
 		j.add(NotLater, Fatal, "the certificate does not expire later than the old one", stamp(before.NotAfter), stamp(after.NotAfter))
 	}
 	j.compareIdentity(before, after)
-	if before.KeyUsage != after.KeyUsage {
+	changedUsages := before.KeyUsage ^ after.KeyUsage
+	if after.PublicKeyAlgorithm != x509.RSA { // Only an RSA key can encipher, so a newer kubeadm omits that usage for others.
+		changedUsages &^= x509.KeyUsageKeyEncipherment
+	}
+	if changedUsages != 0 {
 		severity := Warning
-		lostUsage := before.KeyUsage&^after.KeyUsage != 0
+		lostUsage := before.KeyUsage&changedUsages != 0
 		maySignCertificates := after.KeyUsage&x509.KeyUsageCertSign != 0
 		if lostUsage || maySignCertificates {
 			severity = Fatal

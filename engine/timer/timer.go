@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"certbook/engine/system"
@@ -84,10 +85,23 @@ func (t Timer) CheckTimes(ctx context.Context) error {
 			return err
 		}
 		if err != nil && t.verify(ctx, c.setting, c.good) == nil { // otherwise the value is not to blame
+			if zone := t.unknownZone(ctx, c.setting, c.value); zone != "" {
+				return display.Errorf("systemd does not know the time zone %s on this machine; use a name that "+
+					"'timedatectl list-timezones' prints, or install the package tzdata (on Ubuntu, old names are in tzdata-legacy)", zone)
+			}
 			return display.Errorf("--%s %q: systemd does not understand it; 'man systemd.time' has examples", c.what, c.value)
 		}
 	}
 	return nil
+}
+
+// unknownZone returns the time zone at the end of a value, if systemd understands that value in UTC. Otherwise it returns "".
+func (t Timer) unknownZone(ctx context.Context, setting, value string) string {
+	zone := value[strings.LastIndex(value, " ")+1:]
+	if _, err := time.LoadLocation(zone); err != nil || t.verify(ctx, setting, strings.TrimSuffix(value, zone)+"UTC") != nil {
+		return ""
+	}
+	return zone
 }
 
 // verify lets systemd load a timer with only one time, which it refuses if it cannot read that.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"os"
+	"path/filepath"
 	"syscall"
 
 	"certbook/engine"
@@ -53,6 +54,9 @@ func (l *runLog) close(r *Result) {
 func isFull(runDir string) bool {
 	const smallLog = 64 << 10
 	trial, err := os.CreateTemp(runDir, ".certbook-try")
+	if parent := filepath.Dir(runDir); errors.Is(err, os.ErrNotExist) && parent != runDir {
+		return isFull(parent) // A node that was renewed from a controller has no run directory yet.
+	}
 	if err == nil {
 		_, err = trial.Write(make([]byte, smallLog))
 		err = errors.Join(err, trial.Close(), os.Remove(trial.Name()))

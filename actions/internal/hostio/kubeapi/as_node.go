@@ -30,14 +30,18 @@ func GetAsNode(ctx context.Context, host engine.Probe, kubelet kube.Kubelet, add
 	if err == nil {
 		return parseResponse(address, out.Stdout)
 	}
-	opensslLacksIPv6 := bytes.Contains(out.Stderr, []byte("byname failure"))
-	if !opensslLacksIPv6 {
+	var limit string // It says why openssl cannot do what kubectl can.
+	switch {
+	case bytes.Contains(out.Stderr, []byte("byname failure")):
+		limit = fmt.Sprintf("openssl finds no IPv4 address for %s, and IPv6 needs OpenSSL 1.1 or kubectl on this host", address)
+	case bytes.Contains(out.Stderr, []byte("key too small")):
+		limit = "the crypto policy of this host forbids openssl to use the kubelet's key, so it needs kubectl"
+	default:
 		return nil, err
 	}
 	object, err := Client{Host: host, Kubeconfig: kubelet.Kubeconfig}.Get(ctx, path)
 	if err != nil {
-		return nil, fmt.Errorf("openssl finds no IPv4 address for %s, and IPv6 needs OpenSSL 1.1 or kubectl on this host: %w",
-			address, excerpt.Failure("kubectl", err))
+		return nil, fmt.Errorf("%s: %w", limit, excerpt.Failure("kubectl", err))
 	}
 	return object, nil
 }

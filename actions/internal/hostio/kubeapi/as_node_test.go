@@ -56,6 +56,11 @@ func TestGetAsNodeWithOldOpenSSL(t *testing.T) {
 	require.Equal(t, "{}", string(object))
 	require.Contains(t, h.last.Line(), "--kubeconfig /kubelet.conf")
 
+	_, err = get(h, "SSL_CTX_use_certificate:ee key too small")
+	require.NoError(t, err)
+	_, err = get(hostThatFails("not found"), "SSL_CTX_use_certificate:ee key too small")
+	require.ErrorContains(t, err, "the crypto policy of this host")
+
 	_, err = get(hostThatFails("no route"), "getservbyname failure for :1]:6443")
 	require.ErrorContains(t, err, "IPv6 needs OpenSSL 1.1 or kubectl on this host: kubectl: exit status 1: no route")
 	_, err = get(h, "connection refused")

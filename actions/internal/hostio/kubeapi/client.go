@@ -14,6 +14,7 @@ import (
 
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/lazy"
 )
 
 // AdminConf is the kubeconfig of the cluster's administrator on a master.
@@ -122,8 +123,11 @@ func IsNotFound(err error) bool {
 // IsUnreachable reports whether a request of a [Client] has failed because no API server has answered.
 // It looks for kubectl's words in the whole error, because a shortened one has no [engine.ExitError].
 func IsUnreachable(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "Unable to connect to the server")
+	return err != nil && noAnswer().MatchString(err.Error())
 }
+
+// noAnswer matches what kubectl prints for a connection that was closed or has timed out, and for a refused one.
+var noAnswer = lazy.Regexp(`Unable to connect to the server|The connection to the server \S+ was refused`)
 
 // LacksRawReplace reports whether [Client.Replace] has failed because the host's kubectl is older than 1.16.
 func LacksRawReplace(err error) bool { return LacksFlag(err, "--raw") }

@@ -186,6 +186,12 @@ func (h *host) configOfRuntime(ctx context.Context) []byte {
 	if argv == nil {
 		return nil
 	}
+	if runtime.Kind == kube.Containerd { // Versions 2.0.0 to 2.0.5 leave the settings of an older file out of a dump.
+		migrated, _ := h.probe.Query(ctx, engine.Command{Argv: []string{"containerd", "config", "migrate"}})
+		if sandboxSetting().Match(migrated.Stdout) { // Version 1 lacks this command, which only prints.
+			return migrated.Stdout
+		}
+	}
 	out, err := h.probe.Query(ctx, engine.Command{Argv: argv})
 	if err != nil && runtime.Kind == kube.Containerd { // Version 1.2 cannot print its configuration.
 		out.Stdout, _ = h.read(ctx, "/etc/containerd/config.toml")

@@ -57,3 +57,13 @@ func TestRuntimeMustAnswer(t *testing.T) {
 	s.planned = []engine.Change{{Subject: "containerd"}}
 	require.NoError(t, s.check(kubeletRestart), "an earlier step restarts the runtime")
 }
+
+func TestPauseImageOfAnOldConfigOfContainerd(t *testing.T) {
+	s := newSite(t)
+	restart := s.apiServer("")
+	restart.Node.Runtime.Runtime = kube.Runtime{Kind: kube.Containerd, Endpoint: "unix:///run/containerd/containerd.sock"}
+	s.program("containerd", `echo "sandbox = 'of-$2'"`)
+	require.Equal(t, "of-migrate", newHost(t.Context(), s, restart).sandboxImage())
+	s.program("containerd", `[ "$2" = dump ] && echo "sandbox_image = 'of-$2'"`)
+	require.Equal(t, "of-dump", newHost(t.Context(), s, restart).sandboxImage())
+}

@@ -8,8 +8,9 @@ import (
 	"certbook/actions/node"
 )
 
-// loadBalancerLag is how long a load balancer may take to notice that an API server is ready again.
-const loadBalancerLag = 20 * time.Second
+// loadBalancerLag is how long a load balancer may take to notice that an API server is ready again. The HAProxy of
+// Kubespray and KubeKey needs up to 30 seconds.
+const loadBalancerLag = 2 * time.Minute
 
 // afterRestart returns the result of read, which is the first request of a step that may follow a restart of the
 // only API server. The restart has waited for that server, but admin.conf usually names a load balancer. So read is

@@ -21,7 +21,8 @@ type lateBalancer struct {
 func (b *lateBalancer) Query(ctx context.Context, c engine.Command) (engine.Output, error) {
 	if b.toClose > 0 && strings.Contains(c.Line(), "kubectl") {
 		b.toClose--
-		return engine.Output{Code: 1}, &engine.ExitError{Code: 1, Stderr: "Unable to connect to the server: EOF"}
+		complaints := []string{"The connection to the server lb:6443 was refused", "Unable to connect to the server: EOF"}
+		return engine.Output{Code: 1}, &engine.ExitError{Code: 1, Stderr: complaints[b.toClose%2]}
 	}
 	return b.Probe.Query(ctx, c)
 }
