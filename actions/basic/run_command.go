@@ -73,7 +73,7 @@ A process that the command starts in the background keeps running. Redirect its
 output, or the step closes that after some seconds, which can end the process.
 
 In the sandbox, the command is confined to the files of its simulated node. Where
-the kernel does not allow that, the plan says that it acts on this machine.
+the kernel does not allow that, plans and runs say that it acts on this machine.
 
 The output may contain secrets, so it is neither logged nor reported unless
 log_output is set; expressions can use it. Secret variables are only allowed in

@@ -66,6 +66,7 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	j.warnOfUnconfinedCommands(ctx, plan, m)
 	log := &runLog{create: func() (*audit.Log, error) { return j.createLog(plan.Run.ID) }}
 	if err := log.open(j.BasedOn() == "prune" && isFull(j.cluster.opt.RunDir)); err != nil {
 		return nil, err

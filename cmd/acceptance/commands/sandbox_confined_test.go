@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -43,8 +44,9 @@ plays:
 	code, stdout, _ := clitest.Certbook(t, append([]string{"plan"}, flags...)...)
 	require.Zero(t, code)
 	require.NotContains(t, stdout, "acts on this machine")
-	code, _, _ = clitest.Certbook(t, append([]string{"run", "--yes"}, flags...)...)
+	code, _, stderr := clitest.Certbook(t, append([]string{"run", "--yes"}, flags...)...)
 	require.Zero(t, code)
+	require.NotContains(t, stderr, "on this machine")
 	master := filepath.Join(box.Dir, "m1")
 	require.Equal(t, "hello", nodetest.Text(t, master+"/srv/copy"))
 	require.Equal(t, "reload haproxy\n", nodetest.Text(t, master+"/run/demo/systemctl.log"))
@@ -58,4 +60,15 @@ plays:
 	nodetest.Put(t, book, strings.Replace(nodetest.Text(t, book), "argv: /usr/bin/own", "argv: [sh, /usr/bin/own]", 1), 0o600)
 	_, stdout, _ = clitest.Certbook(t, append([]string{"plan"}, flags...)...)
 	require.Contains(t, stdout, "the command of step wait acts on this machine, not on the simulated host: no namespaces")
+
+	nodetest.Put(t, book, fmt.Sprintf(`{version: 1, name: paths, plays: [{name: p, hosts: m1, steps: [
+  {id: local, action: run-command, on: controller, with: {argv: ["true"], harmless: true}},
+  {id: mark, action: run-command, with: {argv: [touch, %[1]s/new], undo: [rm, %[1]s/new]}}]}]}`, outside), 0o600)
+	const warning = `(?s)act on this machine, not on the simulated hosts: mark; .*no namespaces.* changing `
+	_, stdout, stderr = clitest.Certbook(t, append([]string{"run", "--yes"}, flags...)...)
+	require.Regexp(t, warning, stderr)
+	require.FileExists(t, outside+"/new")
+	run := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(stdout)
+	_, _, stderr = clitest.Certbook(t, "rollback", run, "--yes", flags[1], flags[2])
+	require.Regexp(t, warning, stderr)
 }

@@ -13,6 +13,7 @@ import (
 
 	"certbook/cmd/certbook/sandbox"
 	"certbook/engine"
+	"certbook/engine/host"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -133,6 +134,7 @@ Real:     certbook, the certificates, the files, the TLS servers on 127.0.0.1.
 Emulated: kubeadm, kubectl, crictl, systemctl, getent, the kubelet, and all else
           that the components do. Each component is a separate process.
 `, what, dir)
+	warnIfUnconfined(ctx, std, boxes[0])
 	if try || expired {
 		fmt.Fprintf(std.out, `
 Try commands on them in another terminal, such as:
@@ -160,6 +162,25 @@ Ctrl-C stops them.
 		exit.text += "; its sandbox was removed, so there is nothing to resume (to keep it, use --keep DIR)"
 	}
 	return err
+}
+
+// warnIfUnconfined says so if the commands of users' steps would not stay in the sandbox.
+func warnIfUnconfined(ctx context.Context, std streams, box *sandbox.Sandbox) {
+	master, err := host.Local(ctx, host.LocalOptions{Root: filepath.Join(box.Dir, "m1")})
+	if err != nil {
+		return // No command can run there, and the first one says why.
+	}
+	defer master.Close()
+	if reason := master.Unconfined(ctx); reason != "" {
+		fmt.Fprintf(std.out, `
+Warning:  Commands in your own playbooks and hooks will act on this machine.
+          The built-in playbooks stay in the sandbox.
+Reason:   %s
+Fix:      Use Linux 5.12 or later, and allow mounts in user namespaces, which
+          most containers forbid. On Ubuntu, this allows them until a reboot:
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+`, display.Wrap(display.Line(reason), 80, 10))
+	}
 }
 
 // pathTo returns the assignment with which a shell finds this program as certbook, if it needs one.
