@@ -106,6 +106,9 @@ type Event struct {
 	Locked    bool           `json:"locked,omitempty"`    // on run-finished: it has failed because another run was working
 	Redacted  int            `json:"-"`                   // number of values that were removed because they are, or look like, secrets
 
+	// On step-failed, NotStarted has a process that has failed to start, with its inputs that had changed.
+	NotStarted map[string][]string `json:"not_started,omitempty"`
+
 	Phrases []display.Phrase `json:"phrases,omitempty"` // to translate Findings in a later process
 }
 

@@ -16,6 +16,7 @@ func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 	err = s.explainResumeFailure(ctx, err)
 	failed := Event{Kind: StepFailed, Error: err.Error(), Attempt: s.attempt, Lost: isLostContact(err)}
 	failed.CutOff = failed.Lost || ctx.Err() != nil
+	failed.NotStarted = s.notStarted(err)
 	if s.step.Warns {
 		fatal := s.whyHostCannotContinue(ctx)
 		if fatal == nil {

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -74,7 +75,7 @@ func (v stepView) SoFar() (took time.Duration, changes []Change) {
 
 func (v stepView) Resumed() contract.Past {
 	earlier := &v.s.plan.past
-	past := contract.Past{Operation: v.s.plan.Run.Operation}
+	past := contract.Past{Operation: v.s.plan.Run.Operation, FailedStarts: v.failedStartsElsewhere()}
 	for key, step := range earlier.steps {
 		switch {
 		case key.Host != v.s.h.name:
@@ -85,6 +86,26 @@ func (v stepView) Resumed() contract.Past {
 		}
 	}
 	return past
+}
+
+func (v stepView) HasChangedAnyHost() bool {
+	x := v.s.execution
+	if x.plan.Run.Plan {
+		return false
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, h := range x.replay.log.hosts {
+		if slices.ContainsFunc(slices.Collect(maps.Values(h.plays)), (*loggedPlay).beganChange) {
+			return true
+		}
+	}
+	return x.undoes != ""
+}
+
+func (v stepView) Retry() (attempts int, delay, maxDelay time.Duration) {
+	retry := v.s.step.Retry
+	return retry.Attempts, retry.Delay.Std(), retry.MaxDelay.Std()
 }
 
 func (v stepView) WasApplied() bool {

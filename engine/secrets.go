@@ -32,6 +32,7 @@ func eventWithout(s *secret.Set, e Event) Event {
 	e.Removed = MapTexts(e.Removed, clean)
 	e.Warnings = MapTexts(e.Warnings, clean)
 	e.Findings = MapTexts(e.Findings, clean)
+	e.NotStarted = MapTexts(e.NotStarted, clean)
 
 	// Phrases contain the arguments of a message. They are looked up by the cleaned text, so a message that
 	// had a secret gets none.

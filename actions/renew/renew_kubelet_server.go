@@ -21,6 +21,7 @@ import (
 	"certbook/actions/replaced"
 	"certbook/actions/restart"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -249,7 +250,7 @@ func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 	a.failure = err
 	withOldPair := a.Revert(ctx, h)
 	if withOldPair != nil && !errors.Is(withOldPair, replaced.ErrNotRestored) {
-		if withOldPair.Error() == a.failure.Error() {
+		if errors.Is(withOldPair, errStillDown) || withOldPair.Error() == a.failure.Error() {
 			return a.failure
 		}
 		return errors.Join(a.failure, fmt.Errorf("with the old certificate: %w", withOldPair))
@@ -307,5 +308,14 @@ func (a *RenewKubeletServer) Revert(ctx context.Context, h engine.Host) error {
 	if err != nil || pair == nil || pair.isServed() {
 		return err
 	}
-	return a.restart(ctx, h)
+	err = a.restart(ctx, h)
+	if isFailedStart(err) && isFailedStart(a.failure) {
+		return errStillDown
+	}
+	return err
 }
+
+// errStillDown takes the place of a second quote from the kubelet's log. The error of the step has the first.
+var errStillDown = display.Errorf("the kubelet does not start with its old certificate either")
+
+func isFailedStart(err error) bool { return errors.As(err, new(*contract.StartError)) }

@@ -396,7 +396,7 @@ func (a *RestartContainer) restart(ctx context.Context, h engine.Host, c node.Co
 	}
 	for _, m := range stopped {
 		if err := a.awaitNew(ctx, h, c, layout, m, a.restarted[m.Component]); err != nil {
-			return false, aboutComponent(m.Component, err)
+			return false, startup.NotStarted(m.Component, aboutComponent(m.Component, err))
 		}
 		a.outages.end(m.Component)
 	}

@@ -80,7 +80,7 @@ func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
 		engine.Warn(ctx, display.Message("%s was already failing before the run: %v", a.Name, err))
 		return nil
 	}
-	return err
+	return startup.NotStarted(a.Name, err)
 }
 
 // load restarts or reloads the service, and waits until it is up.

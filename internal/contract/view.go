@@ -40,6 +40,16 @@ type View[Probe, Action, Change any] interface {
 	// Resumed returns the past of a resumed run. It is zero for a new one.
 	Resumed() Past
 
+	// HasChangedAnyHost reports whether the run, or one that it resumes or rolls back, has begun to change a host.
+	HasChangedAnyHost() bool
+
+	// Retry returns how often the step is tried, and its first and its longest pause.
+	Retry() (attempts int, delay, maxDelay time.Duration)
+
+	// NoteChangedInputs tells the run which inputs of a process have changed since its start. If a step then fails with
+	// a [StartError] for that process, the log has them, and a resumed run finds them in [Past.FailedStarts].
+	NoteChangedInputs(process string, inputs []string)
+
 	// WasApplied reports whether the step has begun a change that is not verified yet, in this run or in one that it
 	// resumes. What Check finds on the host may then be incomplete.
 	WasApplied() bool
@@ -65,7 +75,24 @@ type Past struct {
 	Operation  string   // It is the ID of the first attempt.
 	Done       []string // These steps do not run again.
 	RolledBack []string
+
+	FailedStarts []FailedStart // Unlike the other fields, this is about the other hosts.
 }
+
+// FailedStart is a process that did not start again after some of its inputs had changed.
+type FailedStart struct {
+	Host, Process string
+	Inputs        []string
+}
+
+// StartError is the error of a step because a process has not started, or has not become healthy.
+type StartError struct {
+	Process string
+	Err     error
+}
+
+func (e *StartError) Error() string { return e.Err.Error() }
+func (e *StartError) Unwrap() error { return e.Err }
 
 // Viewer is a Probe or a Host that belongs to a run.
 type Viewer[Probe, Action, Change any] interface {
@@ -103,6 +130,15 @@ func (Outside[_, _, Change]) SoFar() (time.Duration, []Change) { return 0, nil }
 
 // Resumed implements [View].
 func (Outside[_, _, _]) Resumed() Past { return Past{} }
+
+// HasChangedAnyHost implements [View].
+func (Outside[_, _, _]) HasChangedAnyHost() bool { return false }
+
+// Retry implements [View].
+func (Outside[_, _, _]) Retry() (int, time.Duration, time.Duration) { return 0, 0, 0 }
+
+// NoteChangedInputs implements [View].
+func (Outside[_, _, _]) NoteChangedInputs(string, []string) {}
 
 // WasApplied implements [View].
 func (Outside[_, _, _]) WasApplied() bool { return false }

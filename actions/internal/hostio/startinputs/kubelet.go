@@ -53,6 +53,9 @@ func (p *process) examineKubelet(ctx context.Context, s unitfile.Service, inputs
 	if hasConfig && (p.hasNewInput || loaded.get("Swap") != "") {
 		p.examineSettings(ctx, layout, settings, loaded)
 	}
+	if startsKubeletItself && p.hasNewInput {
+		p.examineCheckpoints(ctx, settings, s.StartPre)
+	}
 	if startsKubeletItself {
 		runtime, _ := kube.DetectRuntime(layout) // An unknown runtime is not asked.
 		p.refuse(ctx, p.obstaclesInRuntime(ctx, runtime)...)

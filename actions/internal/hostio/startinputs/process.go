@@ -29,6 +29,7 @@ type process struct {
 	overruled []obstacle
 	pulls     []pull
 	changed   []string // These inputs are worth a warning.
+	expected  []string // These have changed too, and the step is meant to apply them.
 	isUnread  bool     // systemd has not answered.
 
 	hasNewInput     bool // An input is not as it was at the start, whoever has changed it.
@@ -102,9 +103,13 @@ func (p *process) examineInputs(ctx context.Context, inputs []input) {
 
 	faults := p.faultsOf(ctx, changed)
 	for _, in := range changed {
-		if fault := faults[in.path]; fault != "" {
+		switch fault := faults[in.path]; {
+		case fault != "":
 			p.refuseInput(ctx, in, fault)
-		} else if p.isSurprise(in, states[in.path]) {
+		case !p.isEditOfOthers(in, states[in.path]):
+		case p.isExpected(in):
+			p.expected = append(p.expected, in.path)
+		default:
 			p.changed = append(p.changed, in.path)
 		}
 	}
@@ -130,15 +135,19 @@ func (p *process) refuseInput(ctx context.Context, in input, fault string) {
 // aboutSettings returns the subject of an obstacle that may be due to any input of the process, except its credentials.
 func (p *process) aboutSettings(words string) subject { return subject{words, p.settings} }
 
-// isSurprise reports whether the user may not expect the restart to apply an input that has changed.
-func (p *process) isSurprise(in input, found state) bool {
-	isExpected := slices.ContainsFunc(p.restart.Expected, func(pattern string) bool {
+// isExpected reports whether the step is meant to apply an input.
+func (p *process) isExpected(in input) bool {
+	return slices.ContainsFunc(p.restart.Expected, func(pattern string) bool {
 		matches, _ := path.Match(pattern, in.path)
 		return matches
 	})
+}
+
+// isEditOfOthers reports whether a changed input is a setting that somebody has edited before the run.
+func (p *process) isEditOfOthers(in input, found state) bool {
 	isOfRun := found.isChangedInRun || p.runWrites(in.path)
 	hasOwnRule := in.changesRoutinely || in.format == encryptionConfig
-	return !isExpected && !isOfRun && !hasOwnRule && !p.started.IsZero()
+	return !isOfRun && !hasOwnRule && !p.started.IsZero()
 }
 
 // maxInputs ends the search through configuration files that name each other.

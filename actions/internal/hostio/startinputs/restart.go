@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -114,6 +115,9 @@ func (r Restart) Check(ctx context.Context, p engine.Probe) (Preparation, error)
 		return nil, err
 	}
 	for _, found := range processes {
+		if found.name == kube.Etcd && !r.OnlyReloads {
+			quorum.WarnOfTwoMembers(ctx, p)
+		}
 		if len(found.changed) > 0 {
 			engine.Warn(ctx, display.Message("the restart of %s also applies what has changed since its start: %s",
 				found.name, display.Names(found.changed, 0)))
@@ -130,7 +134,11 @@ func (r Restart) examine(ctx context.Context, p engine.Probe) []*process {
 	add := func(name string, examine func(*process)) {
 		found := &process{host: h, name: name}
 		processes = append(processes, found)
-		work = append(work, func() error { examine(found); return nil })
+		work = append(work, func() error {
+			examine(found)
+			found.examineFailedStarts(ctx)
+			return nil
+		})
 	}
 	for _, unit := range r.Units {
 		add(strings.TrimSuffix(unit, ".service"), func(found *process) { found.examineUnit(ctx, unit) })

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema/display"
 )
 
@@ -105,7 +106,9 @@ func (w *Watch) hasNoExcuse(ctx context.Context, c Component) bool {
 	return c.attempt != w.excused[c.Name]
 }
 
-func (c Component) blocked() error { return blockedError{errors.New(c.finding().What)} }
+func (c Component) blocked() error {
+	return NotStarted(c.Name, blockedError{errors.New(c.finding().What)})
+}
 
 // BacksOff reports whether the awaited component had exited when the host was last read. The kubelet then waits
 // for up to five minutes before it tries again, unless it is restarted.
@@ -127,7 +130,7 @@ func (w *Watch) judge(facts Facts, now time.Time) error {
 	for _, s := range []Service{facts.Runtime, facts.Kubelet} {
 		switch {
 		case s.Down() && now.Sub(w.remember(s.Unit, s.attempt, now).since) >= serviceGrace:
-			return serviceError(s)
+			return NotStarted(s.Unit, serviceError(s))
 		case !s.Down() && !s.unproven:
 			delete(w.failures, s.Unit)
 		}
@@ -173,4 +176,13 @@ type blockedError struct{ error }
 func IsBlocked(err error) bool {
 	_, ok := errors.AsType[blockedError](err)
 	return ok
+}
+
+// NotStarted marks the error of a wait for a process, so that a resumed run knows what has failed to start. The error
+// stays as it is if it is nil, or already blames a process that this one needs.
+func NotStarted(process string, err error) error {
+	if err == nil || errors.As(err, new(*contract.StartError)) {
+		return err
+	}
+	return &contract.StartError{Process: strings.TrimSuffix(process, ".service"), Err: err}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/startinputs"
+	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -132,13 +133,14 @@ func (a *restartEtcd) restart(ctx context.Context, h engine.Host, layout kube.La
 		return err
 	}
 	if err := node.RestartUnit(ctx, h, u.Unit, false); err != nil {
-		return err
+		return startup.NotStarted(u.Unit, err)
 	}
 	a.restarted = append(a.restarted, u.Unit)
-	return a.await(ctx, func(ctx context.Context) string {
+	err := a.await(ctx, func(ctx context.Context) string {
 		_, problem := u.prove(ctx, h, layout, now)
 		return problem
 	})
+	return startup.NotStarted(u.Unit, err)
 }
 
 // await waits until there is no problem.

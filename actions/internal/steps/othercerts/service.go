@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/actions/kube/cri"
 	"certbook/actions/node"
@@ -80,7 +81,8 @@ func (s service) checkExists(ctx context.Context, p engine.Probe) error {
 }
 
 // load reloads or restarts the service, and waits until it runs.
-func (s service) load(ctx context.Context, h engine.Host) error {
+func (s service) load(ctx context.Context, h engine.Host) (err error) {
+	defer func() { err = startup.NotStarted(s.name, err) }()
 	if s.how == restartContainer {
 		found, err := findContainer(ctx, h, s.name)
 		if err != nil {
