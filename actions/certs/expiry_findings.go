@@ -244,6 +244,10 @@ func (a *CheckExpiry) unmanagedFindings(layout kube.Layout, unmanaged []kube.Fou
 		reported[f.Path] = true
 		what, cure := f.Unrenewed(now)
 		fix := advice.Manual(cure)
+		if entry := a.entryFor(layout, f); entry != "" {
+			fix = advice.Manual(display.Message("if it is still needed, add this entry to other_certificates in the vars of "+
+				"the inventory or an overlay, and each renewal includes it: '%s'", entry))
+		}
 		if layout.EtcdDir().Has(f.Path) {
 			fix = advice.Run(advice.SystemdEtcd)
 		}
