@@ -9,7 +9,6 @@ import (
 
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/handshake"
-	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 	"certbook/schema/display"
 )
@@ -154,7 +153,7 @@ func (l Layout) keyProblem(f Found, public map[string][]byte) string {
 		return ""
 	case !l.Exists(f.KeyFile):
 		return display.Message("the private key %s is missing", f.KeyFile)
-	case public == nil, certificate.HasKeyOf(key, f.Leaf()):
+	case public == nil, !handshake.LacksKey(key, f.Leaf()):
 		return ""
 	case key == nil && file.Err != "":
 		return display.Message("%s cannot be read: %s", f.KeyFile, file.Err)

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"time"
 
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube/certificate"
 	"certbook/schema/display"
 )
@@ -13,7 +14,7 @@ import (
 func HalfRenewed(layout Layout, f Found, public map[string][]byte) bool {
 	kubeadmRenews := f.Renewable && !f.External && !f.Unused
 	hasBothFiles := f.Leaf() != nil && f.KeyFile != "" && layout.Exists(f.KeyFile)
-	return kubeadmRenews && hasBothFiles && !certificate.HasKeyOf(public[f.KeyFile], f.Leaf())
+	return kubeadmRenews && hasBothFiles && handshake.LacksKey(public[f.KeyFile], f.Leaf())
 }
 
 // TimeLeft says how much time is left until t, when a certificate expires, or how long ago it

@@ -78,6 +78,8 @@ func (l Layout) chainRefusal(peer handshake.Peer, f, ca Found) (Fault, string) {
 	case weak != "", !Leads(f.Chain, trusted), peer.LeafProblem(f.Leaf()) != "":
 		// The error is not the CA's fault, or this host lacks the peer's CAs. The caller checks the certificate itself.
 		return "", ""
+	case slices.ContainsFunc(slices.Concat(f.Chain[1:], trusted), handshake.HasUnknownKey):
+		return "", "" // The signature of that CA cannot be verified here.
 	case !Leads(f.Chain[:1], trusted): // An intermediate CA in its own file is to blame.
 		return notAccepted(f, display.Short(display.Line(err.Error()), maxReason))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/record"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -51,7 +52,7 @@ func (a *GenKubeconfig) examineExisting(ctx context.Context, p engine.Probe, lay
 	if publicKeys[old.client.KeyFile] == nil { // The file may be one that kubeadm does not know.
 		publicKeys, err = p.PublicKeys(ctx, old.client.KeyFile)
 	}
-	if !certificate.HasKeyOf(publicKeys[old.client.KeyFile], old.client.Leaf()) {
+	if handshake.LacksKey(publicKeys[old.client.KeyFile], old.client.Leaf()) {
 		old.client.Fault = kube.OtherKey
 	}
 	return old, err
@@ -64,7 +65,7 @@ func (old *existingKubeconfig) compareWithCA(ca []*x509.Certificate) {
 	if len(ca) == 0 || hasExtraEntries(config) || hasOtherIssuer(old.client.Leaf(), ca) {
 		return
 	}
-	if certificate.SignedBy(old.client.Leaf(), ca) == nil {
+	if certificate.SignedBy(old.client.Leaf(), ca) == nil && !handshake.HasUnknownKey(ca[0]) {
 		old.client.Fault = kube.OtherSigner
 	}
 	copied, _ := certificate.ParseChain(old.cluster.CAData) // A damaged copy has no certificates.

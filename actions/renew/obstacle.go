@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"
@@ -19,6 +20,10 @@ func (t *target) obstacle(layout kube.Layout, ca []*x509.Certificate) string {
 		if f, _ := layout.File(name); f.Err != "" {
 			return fmt.Sprintf("%s: %s; %s", name, f.Err, moveAway(name))
 		}
+	}
+	if t.Leaf() != nil && handshake.HasUnknownKey(t.Leaf()) {
+		return display.Message("%s has a key of an unknown type, so Certbook cannot renew it; use the program that has "+
+			"made it; to get an RSA or ECDSA key instead, %s", t.Path, moveAway(t.Path))
 	}
 	request := t.request(layout, ca)
 	needsStandIn := request.NeedsStandIn(layout)

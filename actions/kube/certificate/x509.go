@@ -179,6 +179,8 @@ func KeyAlgorithm(c *x509.Certificate) string {
 		return "ECDSA-" + strings.ReplaceAll(key.Params().Name, "-", "")
 	case ed25519.PublicKey:
 		return "Ed25519"
+	case nil:
+		return "unknown"
 	}
 	return c.PublicKeyAlgorithm.String()
 }

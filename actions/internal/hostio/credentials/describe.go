@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -147,7 +148,7 @@ func (s snapshot) certificates() (list []pki.Identity) {
 			Path:      f.Path,
 			Purpose:   purpose,
 			Chain:     f.Chain,
-			HasKey:    s.publicKey == nil || certificate.HasKeyOf(s.publicKey(f.KeyFile), f.Leaf()),
+			HasKey:    s.publicKey == nil || !handshake.LacksKey(s.publicKey(f.KeyFile), f.Leaf()),
 			Optional:  f.Optional || !s.isClusterHost(),
 			Running:   len(f.Consumers) > 0,
 			Unmanaged: f.KeyFile != f.KeyPath || borrowed,

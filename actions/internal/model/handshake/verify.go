@@ -69,7 +69,7 @@ func pool(certs []*x509.Certificate) *x509.CertPool {
 
 // LeafProblem says why the peer would refuse a certificate even if it trusted its signer, or returns "".
 func (p Peer) LeafProblem(leaf *x509.Certificate) string {
-	if !p.AcceptsKey(leaf) {
+	if !p.AcceptsKey(leaf) && !HasUnknownKey(leaf) {
 		return display.Message("TLS does not work with its key of type %s", certificate.KeyAlgorithm(leaf))
 	}
 	if missing := p.MissingUsage(leaf); missing != "" {
@@ -117,6 +117,15 @@ func (p Peer) AcceptsKey(leaf *x509.Certificate) bool {
 		return true
 	}
 	return false
+}
+
+// HasUnknownKey reports whether this program does not know the type of a certificate's key, such as ML-DSA. A peer that
+// was built with a newer Go may know it, so neither that key nor its signatures count as damaged.
+func HasUnknownKey(c *x509.Certificate) bool { return c.PublicKey == nil }
+
+// LacksKey reports whether a certificate is known to fit none of the private keys that have these public parts.
+func LacksKey(keys []byte, c *x509.Certificate) bool {
+	return !certificate.HasKeyOf(keys, c) && !HasUnknownKey(c)
 }
 
 // WeakSignature returns the first signature algorithm in a chain that crypto/x509 no longer verifies, and whether the

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
@@ -128,7 +129,7 @@ func (s *store) add(files map[string]engine.File, keys map[string][]byte, file s
 	if err != nil || slices.ContainsFunc(s.leaves, func(l leaf) bool { return l.Path == f.Path }) {
 		return err
 	}
-	if !certificate.HasKeyOf(keys[s.dir.KeyOf(file)], f.Leaf()) {
+	if handshake.LacksKey(keys[s.dir.KeyOf(file)], f.Leaf()) {
 		f.Fault, f.Reason = kube.OtherKey, display.Message("its private key is missing or does not match")
 	}
 	_, unknown := signer.Algorithm(f.Leaf().RawSubjectPublicKeyInfo)

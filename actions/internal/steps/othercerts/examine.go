@@ -9,6 +9,7 @@ import (
 
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -225,7 +226,7 @@ func (c *Certificate) checkFiles(key []byte) error {
 	if c.Kind == kube.KindKubeconfig && c.entry.Key != "" {
 		return refuse(display.Message("a kubeconfig has its key in itself"), display.Message("remove key from its entry"))
 	}
-	if !certificate.HasKeyOf(key, c.Leaf()) {
+	if handshake.LacksKey(key, c.Leaf()) {
 		return c.wrongKey()
 	}
 	if hasKeyToo := c.Kind == kube.KindPKI && holdsPrivateKey(c.file); hasKeyToo {
