@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/clusterview"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -96,12 +97,17 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 	if down := clusterview.Balancer(ctx, p, layout); len(down) > 0 {
 		return a.withoutBalancer(out, down), nil
 	}
+	firstLost := ""
 	for _, n := range nodes {
 		switch {
 		case n.Lost(now):
 			out.Lost = append(out.Lost, n.Name)
+			if isLeftToRepair := a.waited && !n.Heard.IsZero() && repairsWorkers(ctx, p); isLeftToRepair {
+				continue // Its next check finds the node by the lease, and knows whether a run can bring it back.
+			}
 			if a.waited || !isMasterThatIsDown(ctx, p, n.Name, etcdPods[0]) {
-				a.missing(&res, n, "silent", lostNode(n, out.Lost[0], now, version))
+				firstLost = cmp.Or(firstLost, n.Name)
+				a.missing(&res, n, "silent", lostNode(n, firstLost, now, version))
 			}
 		case !n.Ready:
 			out.NotReady = append(out.NotReady, n.Name)
@@ -120,13 +126,37 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 	}
 	if a.waited || len(res.Changes) == 0 {
 		res.Findings = append(res.Findings, node.LostMembers(ctx, p, layout, etcdPods[0])...)
+		res.Warnings = append(res.Warnings, mastersWithoutRole(ctx, p, layout)...)
 	}
 	res.Outputs = out
 	return res, nil
 }
 
+// repairsWorkers reports whether the run is a step of 'certbook repair', and the inventory has workers.
+func repairsWorkers(ctx context.Context, p engine.Probe) bool {
+	hasWorkers := false
+	inrun.Of(p).OtherHosts(ctx, func(groups []string, _ bool) bool {
+		hasWorkers = hasWorkers || slices.Contains(groups, "workers")
+		return false
+	})
+	return hasWorkers && inrun.Of(p).IsRepair()
+}
+
+// mastersWithoutRole warns of the masters whose Node was deleted. Before a recovery, no API server could be asked.
+func mastersWithoutRole(ctx context.Context, p engine.Probe, layout kube.Layout) (warnings []string) {
+	answers, err := node.QueryCluster(ctx, p, layout, kube.ServersPath)
+	if err != nil {
+		return []string{display.Message("cannot check the roles of the masters: %v", err)}
+	}
+	servers, _ := kube.ParseServerPods(answers[0], "6443") // Only their nodes matter here.
+	for _, server := range servers {
+		warnings = append(warnings, clusterview.AskForDeletedNode(ctx, p, layout, server.Node)...)
+	}
+	return warnings
+}
+
 // balancerTime is how long a load balancer gets to notice the API servers, or kube-vip to take its address.
-const balancerTime = 20 * time.Second
+const balancerTime = 35 * time.Second
 
 // withoutBalancer returns the result while the load balancer is down. It leaves out the nodes, which report through that.
 func (a *CheckCluster) withoutBalancer(out ClusterState, down []engine.Finding) engine.Result {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/catalog"
@@ -17,6 +18,7 @@ import (
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -25,6 +27,7 @@ type HealthGate struct {
 	MaxLeaseAge schema.Duration `yaml:"max_lease_age" default:"40s" doc:"maximum age of the kube-controller-manager and kube-scheduler leases, by this host's clock"`
 	EtcdUnit    bool            `yaml:"etcd_unit" doc:"also check an etcd that runs as a systemd unit, using the host's etcdctl"`
 
+	began   time.Time                 // when the first check began
 	leases  map[string]time.Time      // renewal time of each at the first check
 	watches map[string]*startup.Watch // by other master and component, from one check to the next
 }
@@ -71,7 +74,8 @@ unavailable member or API server if enough others are left. All problems are
 reported together. It changes nothing. Use it with retries if another node has just
 been changed. It is not retried if etcd has raised an alarm, or if another
 control-plane node is down for a lasting reason: its certificates, a lost manifest,
-or a kubelet, a container runtime or a component that is stopped or keeps exiting.`,
+or a kubelet, a container runtime or a component that is stopped or keeps exiting.
+Before the first change of a run, the built-in retries end within a minute.`,
 		Example: `- id: gate
   action: health-gate
   retry: {attempts: 10, delay: 3s}`,
@@ -82,6 +86,7 @@ var _ engine.Action = (*HealthGate)(nil)
 
 // Check implements engine.Action.
 func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	a.began = cmp.Or(a.began, time.Now())
 	layout, err := node.SurveyRunning(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
@@ -99,9 +104,6 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	)
 	if err != nil {
 		return engine.Result{}, err
-	}
-	if members.out.Members == 2 {
-		members.warn("etcd has only two members: while one of them restarts, it has no quorum")
 	}
 	isDown := members.isDown || servers.isDown || hasUnhealthyController(ctx, p, layout)
 	members.out.AlreadyDown = isDown && needsRepair(ctx, p, layout)
@@ -131,13 +133,30 @@ func (a *HealthGate) refuse(ctx context.Context, p engine.Probe, members, server
 		return err
 	}
 	if onlyLeases := len(members.problems)+len(servers.missed) == 0; onlyLeases {
-		return errors.New(problems + display.Message("; its log says why: "+
+		return a.endLongWait(p, errors.New(problems+display.Message("; its log says why: "+
 			"'kubectl -n kube-system logs -l \"component in (kube-controller-manager,kube-scheduler)\"'; "+
-			"'certbook check' shows whether certificates are the reason, and what repairs them"))
+			"'certbook check' shows whether certificates are the reason, and what repairs them")))
 	}
-	return errors.New(problems + display.Message("; fix that first; if a master no longer exists, "+
-		"remove it from etcd ('etcdctl member remove ID') and from the cluster ('kubectl delete node NAME'); "+
-		"'certbook check' shows whether certificates are the reason, and what repairs them"))
+	fix := display.Message("fix that first; 'certbook check' shows whether certificates are the reason, and what repairs them")
+	sentences := append([]string{problems, fix}, removalsOfMasters(ctx, p, members, servers)...)
+	return a.endLongWait(p, errors.New(strings.Join(sentences, "; ")))
+}
+
+// shortWait is how long the gate is retried before the run's first change. It is enough for an election.
+const shortWait = 20 * time.Second
+
+// endLongWait makes an error final if the run has not disturbed the cluster, so that there is no recovery to wait for.
+func (a *HealthGate) endLongWait(p engine.Probe, err error) error {
+	run := inrun.Of(p)
+	if time.Since(a.began) < shortWait || run.HasChangedAnyHost() || !isUsualRetry(run.Retry()) {
+		return err
+	}
+	return refusal.Final(err, advice.Advice{})
+}
+
+// isUsualRetry reports whether a step has the retries of the built-in playbooks. Others are the user's choice.
+func isUsualRetry(attempts int, delay, maxDelay time.Duration) bool {
+	return attempts <= 10 && delay == 2*time.Second && maxDelay == 30*time.Second
 }
 
 // gate is the result of checking etcd, or the API servers.
@@ -146,6 +165,9 @@ type gate struct {
 	member             kube.Manifest // this host's member of etcd, if that was checked
 	out                Health
 	problems, warnings []string
+
+	listed []kube.EtcdMember // These are the members of etcd, if etcdctl has listed them.
+	pods   []kube.Server     // These are the API servers that the cluster knows.
 
 	isDown bool     // This host's member of etcd, or its API server, serves nobody.
 	missed []string // The API servers that are not ready, if too few others are left.
@@ -233,6 +255,7 @@ func (g *gate) etcdUnit(ctx context.Context, p engine.Probe) error {
 
 // count judges the members that etcdctl has listed.
 func (g *gate) count(members []kube.EtcdMember) {
+	g.listed = members
 	var problems []string
 	problems, g.out.Healthy, g.out.Members = node.CheckMembers(members)
 	g.unhealthy(problems, g.out.Healthy, g.out.Members)
@@ -282,7 +305,10 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 		func() error {
 			answers, err := node.QueryCluster(ctx, p, g.layout, kube.ServersPath)
 			if err == nil {
-				g.out.Servers, err = kube.ParseServers(answers[0], api.SecurePort())
+				g.pods, err = kube.ParseServerPods(answers[0], api.SecurePort())
+			}
+			for _, pod := range g.pods {
+				g.out.Servers = append(g.out.Servers, pod.Address)
 			}
 			return err
 		},

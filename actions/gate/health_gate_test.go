@@ -55,7 +55,7 @@ func TestHealthGate(t *testing.T) {
 		}, nil, nil, all},
 		"two members": {func(n *nodetest.FakeNode, _ time.Time) {
 			n.Etcdctl["member list"] = strings.Replace(nodetest.MemberList, `{"ID":3990370604368066554,"name":"m3","peerURLs":["https://172.30.0.13:2380"],"clientURLs":["https://172.30.0.13:2379"]},`, "", 1)
-		}, nil, []string{"etcd has only two members: while one of them restarts, it has no quorum"}, Health{Members: 2, Healthy: 2, Servers: all.Servers}},
+		}, nil, nil, Health{Members: 2, Healthy: 2, Servers: all.Servers}},
 		"one master": {func(n *nodetest.FakeNode, _ time.Time) {
 			n.Etcdctl = map[string]string{
 				"member list":      `{"members":[{"ID":1,"name":"m1","clientURLs":["https://172.30.0.11:2379"]}]}`,

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
@@ -18,11 +19,11 @@ import (
 	"certbook/actions/internal/hostio/secrets"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
-	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
@@ -275,7 +276,8 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 	if err != nil {
 		renewals = []string{fmt.Sprintf("cannot look for kucero, ekco and Cluster API: %v", err)}
 	}
-	return slices.Concat(warnings, names, renewals[:min(len(renewals), node.MaxNamed)]), copies
+	deleted := clusterview.DeletedNode(layout, layout.Node.Name, answers[1])
+	return slices.Concat(warnings, deleted, names, renewals[:min(len(renewals), node.MaxNamed)]), copies
 }
 
 // unansweredWarnings says what is not checked because the API server has not answered. A host that is no master has
@@ -359,7 +361,7 @@ func keys(layout kube.Layout, found []kube.Found, public map[string][]byte, prob
 	for _, f := range found {
 		key, isReadable := public[f.KeyFile]
 		hasBothFiles := f.Leaf() != nil && !f.Unused && layout.Exists(f.KeyFile)
-		if !hasBothFiles || certificate.HasKeyOf(key, f.Leaf()) {
+		if !hasBothFiles || !handshake.LacksKey(key, f.Leaf()) {
 			continue
 		}
 		f.Fault = kube.OtherKey

@@ -37,6 +37,7 @@ const (
 	shortRSARefused
 	kubeletUsesOwnServer
 	CommonNameRefused
+	ControlPlaneTaint
 )
 
 // release is a release 1.minor.patch.
@@ -109,6 +110,8 @@ var facts = [...]struct {
 		"kubernetes#129956 turns on the feature gate `ControlPlaneKubeletLocalMode`; kubeadm#3243 shows the result"},
 	CommonNameRefused: {[]release{{19, 0}}, "kube-apiserver refuses a webhook whose certificate has a common name but no SAN",
 		"1.19 is the first release built with Go 1.15 (kubernetes#93264); open-policy-agent/gatekeeper#820 shows the result"},
+	ControlPlaneTaint: {[]release{{24, 0}}, "kubeadm taints a master with `node-role.kubernetes.io/control-plane`, " +
+		"previously only with `node-role.kubernetes.io/master`", "kubernetes#107533"},
 }
 
 // etcdctlV3 is the first release of etcd whose etcdctl uses version 3 of the API by default

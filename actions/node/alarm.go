@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"certbook/actions/internal/hostio/etcdctl"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -71,10 +72,10 @@ func describeAlarm(ctx context.Context, p engine.Probe, layout kube.Layout, m ku
 func freeSpaceCommands(m kube.Manifest) string {
 	const patiently = "--command-timeout=5m"
 	return strings.Join([]string{
-		"revision=$(" + etcdctlLine(m, "endpoint", "status", "--write-out=fields") + " | grep -w Revision | tr -dc 0-9)",
-		etcdctlLine(m, "compact", "--physical", patiently) + ` "$revision"`,
-		etcdctlLine(m, "defrag", "--cluster", patiently),
-		etcdctlLine(m, "alarm", "disarm"),
+		"revision=$(" + etcdctl.Line(m, "endpoint", "status", "--write-out=fields") + " | grep -w Revision | tr -dc 0-9)",
+		etcdctl.Line(m, "compact", "--physical", patiently) + ` "$revision"`,
+		etcdctl.Line(m, "defrag", "--cluster", patiently),
+		etcdctl.Line(m, "alarm", "disarm"),
 	}, " ; ")
 }
 

@@ -2,21 +2,14 @@ package node
 
 import (
 	"context"
-	"regexp"
-	"slices"
-	"strings"
 	"time"
 
-	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/hostio/etcdctl"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
 )
-
-// plainWord matches words without special characters for a shell, except the brackets of an
-// IPv6 address, which must be quoted.
-var plainWord = regexp.MustCompile(`^[\w./:=,@%+\[\]-]+$`)
 
 // LostMembers reports etcd members that do not respond, were removed, or cannot vote. pods
 // is the response for EtcdPodsPath. An alarm makes all members unhealthy, so it is reported in their place.
@@ -29,7 +22,7 @@ func LostMembers(ctx context.Context, p engine.Probe, layout kube.Layout, pods [
 	if err != nil {
 		return nil // health-gate and wait-ready report an unhealthy etcd
 	}
-	etcdctl := func(verb string, one kube.EtcdMember) string { return etcdctlLine(m, "member", verb, one.ID) }
+	command := func(verb string, one kube.EtcdMember) string { return etcdctl.Line(m, "member", verb, one.ID) }
 	healthy, voters := 0, 0
 	for _, one := range members {
 		if alarm := alarmIn(one.Problem); alarm != noAlarm {
@@ -48,12 +41,16 @@ func LostMembers(ctx context.Context, p engine.Probe, layout kube.Layout, pods [
 		case one.Learner:
 			list = append(list, engine.Finding{
 				What: display.Message("the etcd member %s is a learner: it cannot vote, and does not help if another member is lost", one),
-				Cure: display.Message("once it has caught up: '%s'; if it no longer exists: '%s'", etcdctl("promote", one), etcdctl("remove", one)),
+				Cure: display.Message("once it has caught up: '%s'; if it no longer exists: '%s'", command("promote", one), command("remove", one)),
 			})
 		case !one.Healthy:
+			cure := display.Message("start its host and run 'certbook run renew --limit HOST'")
+			if removal := etcdctl.Removal(ctx, p, m, members, one); removal != "" {
+				cure = display.Message("start its host and run 'certbook run renew --limit HOST'; if it no longer exists, remove it, because until then it counts for the quorum: '%s'", removal)
+			}
 			list = append(list, engine.Finding{
 				What: display.Message("the etcd member %s does not respond: %d of %d members are healthy, and the quorum is %d", one, healthy, voters, voters/2+1),
-				Cure: display.Message("start its host and run 'certbook run renew --limit HOST'; if it no longer exists, remove it, because until then it counts for the quorum: '%s'", etcdctl("remove", one)),
+				Cure: cure,
 			})
 		}
 	}
@@ -64,19 +61,6 @@ func LostMembers(ctx context.Context, p engine.Probe, layout kube.Layout, pods [
 		})
 	}
 	return list
-}
-
-// etcdctlLine returns the command with which a person runs etcdctl on the host of a member.
-func etcdctlLine(m kube.Manifest, words ...string) string {
-	isOnlyForCertbook := func(flag string) bool { return flag == "--write-out=json" || strings.Contains(flag, "-timeout=") }
-	argv := append(slices.DeleteFunc(m.EtcdctlArgv(m.ClientURL()), isOnlyForCertbook), words...)
-	if m.Unit == "" {
-		argv = append([]string{"kubectl", "--kubeconfig", kubeapi.AdminConf, "-n", "kube-system", "exec", "etcd-" + m.Args.Value("name"), "--"}, argv...)
-	}
-	if slices.ContainsFunc(argv, func(word string) bool { return !plainWord.MatchString(word) }) { // a malicious manifest could make users run something else
-		return "ETCDCTL_API=3 etcdctl " + strings.Join(words, " ")
-	}
-	return strings.ReplaceAll(engine.Command{Argv: argv}.Line(), "'", `"`) // the command is in single quotes
 }
 
 // LostQuorum adds to an error of etcd that it has no quorum, if so, and how to fix that.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/model/catalog"
@@ -65,6 +66,9 @@ const fromDisk = "kubeadm uses one generated from the certificates on disk"
 // configurationWarning says why kubeadm could not read the cluster's configuration. kubeadm
 // itself does not say why, but the API server may.
 func configurationWarning(ctx context.Context, p engine.Probe, facts hostFacts, output kube.RenewOutput) string {
+	if name := facts.layout.Node.Name; len(clusterview.AskForDeletedNode(ctx, p, facts.layout, name)) > 0 {
+		return display.Message("kubeadm could not read the cluster's configuration, which includes the deleted Node %s; %s", name, fromDisk)
+	}
 	reason := ""
 	answers, err := node.QueryCluster(ctx, p, facts.layout, kube.ConfigurationPath)
 	if err == nil {

@@ -242,6 +242,12 @@ docs/development/failures.md:
   - case: etcd loses its quorum during a renewal.
     tests: [lab/e2e TestMemberDown]
     sources: [s9]
+  - case: A master is gone, but still an etcd member.
+    tests: [actions/gate TestRemovalIsOnlyOfferedForASilentMember]
+    sources: []
+  - case: The Node of a master was deleted.
+    tests: [actions/gate TestMasterWhoseNodeWasDeleted]
+    sources: []
   - case: etcd is external, or a systemd unit.
     tests: [actions/kube TestExternalEtcd, actions/kube TestEtcdUnit]
     sources: [s12, s39]

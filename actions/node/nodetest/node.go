@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
 
@@ -194,6 +195,10 @@ func (n *FakeNode) kubectl(_ context.Context, c engine.Command) (engine.Output, 
 	path := c.Argv[len(c.Argv)-1]
 	if why := n.APIErrors[path]; why != "" {
 		return engine.Output{Code: 1, Stderr: []byte(why + "\n")}, nil
+	}
+	if path == kube.NodePath("m1") && n.API[path] == "" {
+		const ownNode = `{"items":[{"metadata":{"name":"m1","labels":{"node-role.kubernetes.io/control-plane":""}}}]}`
+		return engine.Output{Stdout: []byte(ownNode)}, nil
 	}
 	whole, _, _ := strings.Cut(path, "?limit=")
 	return engine.Output{Stdout: []byte(cmp.Or(n.API[path], n.API[whole], `{"kind":"List","apiVersion":"v1","metadata":{"resourceVersion":"87"},"items":[]}`))}, nil
