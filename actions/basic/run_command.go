@@ -251,6 +251,7 @@ func (a *RunCommand) run(ctx context.Context, exec func(context.Context, engine.
 	if err != nil && !errors.As(err, &exit) {
 		cutOff := language.Unknown{Reason: display.Message("the command did not come to its end")}
 		a.unknown = map[string]language.Unknown{"rc": cutOff, "stdout": cutOff, "stderr": cutOff}
+		a.result = CommandResult{Stdout: keep("stdout", out.Stdout, a.unknown), Stderr: keep("stderr", out.Stderr, a.unknown)} // See Describe.
 		return err
 	}
 	a.unknown = map[string]language.Unknown{}

@@ -85,8 +85,8 @@ func (h *Host) startFirstShell(ctx context.Context, expect func(p engine.Probe, 
 	expected := h.noteRequests(expect)
 	commands, args := h.prepareCommands(s, expected.programs)
 	start(append([]string{helloJob.mark}, args...)...)
-	if r, isRemote := h.transport.(*remote); isRemote && h.handshakes == nil {
-		h.startHandshakes(r.forward, expected.servers)
+	if l, isRemote := h.transport.(*link); isRemote && h.handshakes == nil {
+		h.startHandshakes(l.present.Load().forward, expected.servers)
 	}
 
 	code, _, answered := s.await(ctx, helloJob, nil)
@@ -200,7 +200,7 @@ func (h *Host) prefetchedOutput(ctx context.Context, argv, env []string) (out en
 		c.shell.stop()
 		return engine.Output{Code: -1}, context.Cause(ctx), true
 	}
-	out, truncated := capture{c.stdout, c.stderr}.close(c.code)
+	out, truncated := capture{stdout: c.stdout, stderr: c.stderr}.close(c.code)
 	isMissing := c.code == 127 // Only wrap.sh says where the program was looked for.
 	return out, nil, c.complete && !truncated && !isMissing
 }

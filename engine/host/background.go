@@ -28,7 +28,7 @@ func (h *Host) runWrapped(ctx context.Context, argv, env []string, stdinSize int
 	stderr := &markerFilter{to: p.stderr, marker: marker, found: count}
 	p.stdout, p.stderr, p.exited = stdout, stderr, exited
 	p.keepStdinOpen = true
-	return h.open(ctx, wrap(argv, env, stdinSize, h.actAs, word), p)
+	return h.open(ctx, h.wrap(argv, env, stdinSize, word), p)
 }
 
 // markerFilter passes on a stream without a marker, whose first byte must not occur in it again.

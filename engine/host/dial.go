@@ -94,12 +94,12 @@ func dial(ctx context.Context, opt SSHOptions) (*Host, error) {
 		return nil, err
 	}
 	machine := hops[len(hops)-1]
-	r := newRemote(clients, opt.KeepAlive)
-	h := &Host{name: opt.Name, user: machine.User, transport: r, timeout: cmp.Or(opt.CommandTimeout, schema.DefaultCommandTimeout)}
+	l := &link{hops: hops, opt: opt}
+	h := &Host{name: opt.Name, user: machine.User, transport: l, timeout: cmp.Or(opt.CommandTimeout, schema.DefaultCommandTimeout)}
 	if len(clients) == 1 { // Behind a jump host, the machine's address is unknown.
-		h.ip, _, _ = net.SplitHostPort(r.client().RemoteAddr().String())
+		h.ip, _, _ = net.SplitHostPort(clients[0].RemoteAddr().String())
 	}
-	r.freeSession = h.shells.stopIdle
+	l.use(clients, &h.shells)
 
 	errTimeout := display.WithFix(display.Errorf("%s accepts the login of user %s, but runs no command within %v",
 		machine.address(), h.user, opt.ConnectTimeout),
@@ -217,6 +217,7 @@ func (p *hop) handshake(ctx context.Context, conn net.Conn, opt SSHOptions) (*ss
 	})
 	switch {
 	case err == nil:
+		p.firstKey, p.onRecorded = trust.first, nil
 		return c, nil
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"certbook/engine"
@@ -46,6 +47,8 @@ type Host struct {
 	mu           sync.Mutex
 	lockSessions []*lockSession // closed with the connection
 	preparedLock *lockSession   // for the next call of Lock
+
+	lastLock atomic.Pointer[lockSession] // This session has last taken the lock.
 }
 
 // Path implements engine.Probe.
@@ -72,7 +75,7 @@ func (h *Host) stripRoot(p string) string {
 func (h *Host) Close() error {
 	h.mu.Lock()
 	locks := h.lockSessions
-	h.lockSessions = nil
+	h.lockSessions, h.preparedLock = nil, nil
 	for _, c := range h.prefetched {
 		c.stdout.close()
 		c.stderr.close()
@@ -185,12 +188,24 @@ func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.O
 	}
 	out, err := h.run(ctx, argv, c.Env, h.commandInput(c), engine.MaxOutput, how)
 	if err != nil {
-		return out, fmt.Errorf("%s: %w", c, err)
+		return out, fmt.Errorf("%s: %w", c, withLastOutput(err, c, out))
 	}
 	if out.Code != 0 {
 		return out, &engine.ExitError{Command: c.String(), Code: out.Code, Stderr: display.Verbatim(tail(out, c.Mask)), NotStarted: notStarted(program, out)}
 	}
 	return out, nil
+}
+
+// withLastOutput adds to the error of a playbook's command that has timed out what it has last printed. That often says
+// what it was waiting for.
+func withLastOutput(err error, c engine.Command, out engine.Output) error {
+	hasTimedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, errCommandTimeout)
+	out.Stderr, _, _ = bytes.Cut(out.Stderr, []byte(survivorMark))
+	last := tail(out, c.Mask)
+	if !hasTimedOut || !c.Confined || last == "" {
+		return err
+	}
+	return display.Errorf("%w; its last output: %s", err, display.Verbatim(last))
 }
 
 // notStarted reports whether the output is the message of local.run or wrap.sh that there is no

@@ -44,10 +44,14 @@ type hostKeyVerifier struct {
 	onRecorded func(key string) error // called if a new key was recorded; may be nil
 	checked    bool                   // check was called
 	err        error                  // the result of check
+	first      ssh.PublicKey          // The host has presented this key first, and must keep it.
 }
 
 func (p *hop) verifier() (*hostKeyVerifier, error) {
 	v := &hostKeyVerifier{name: openssh.HostName{Host: p.HostName, Port: p.Port}, files: p.KnownHosts, accept: p.acceptNew, onRecorded: p.onRecorded}
+	if !p.jump { // Several jump hosts may share one name.
+		v.first = p.firstKey
+	}
 	if p.HostKeyAlias != "" {
 		v.name = openssh.HostName{Host: p.HostKeyAlias}
 	}
@@ -116,8 +120,27 @@ var newlyRecorded sync.Map
 
 // check is the HostKeyCallback.
 func (v *hostKeyVerifier) check(_ string, _ net.Addr, key ssh.PublicKey) error {
-	v.checked, v.err = true, v.verify(key)
+	v.checked, v.err = true, v.verifyUnchanged(key)
+	if v.err == nil {
+		v.err = v.verify(key)
+	}
 	return v.err
+}
+
+// verifyUnchanged returns an error if the host has presented another key before. Both may be trusted, as when a virtual
+// address has moved, but a run must go on with the same machine.
+func (v *hostKeyVerifier) verifyUnchanged(key ssh.PublicKey) error {
+	if cert, isCertificate := key.(*ssh.Certificate); isCertificate {
+		key = cert.Key
+	}
+	if v.first == nil {
+		v.first = key
+	}
+	if openssh.Same(v.first, key) {
+		return nil
+	}
+	return &hostKeyError{ErrHostKeyChanged, display.Message("THE HOST KEY HAS CHANGED: %s presents %s, but had %s when the run began",
+		v.name, ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(v.first))}
 }
 
 // verify returns nil if the host may be trusted with this key. With --accept-new, the first key of a host is recorded.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -39,6 +40,7 @@ func (h *Host) Lock(ctx context.Context, holder engine.Holder, take func(engine.
 		return nil, err
 	}
 	s.tasks.Go(s.sendHeartbeats)
+	h.lastLock.Store(s)
 	return s, nil
 }
 
@@ -142,6 +144,8 @@ type lockSession struct {
 	stop    func()        // ends the session
 	tasks   sync.WaitGroup
 
+	commandList string // This is the path of the list of its commands, or ""; see lock_commands.go.
+
 	mutex      chan struct{} // contains one value, which the current request has taken
 	lost       error         // why the lock is no longer held
 	lastAnswer time.Time     // when the last answered request was sent; wall clock, which continues while this machine is suspended
@@ -181,6 +185,9 @@ func (h *Host) startLockSession(ctx context.Context, holder engine.Holder, turn 
 	args := []string{h.Path(engine.LockDir), seconds(lockWait), seconds(lockTimeout), string(beforeChange), string(afterChange), turn, h.neededPrograms()}
 	if holder.Playbook == "prune" { // It only removes files, and is needed most when the disk is full.
 		args = append(args, "go-on")
+	} else {
+		s.commandList = h.commandListPrefix(holder.Run) + rand.Text()[:8]
+		args = append(args, "", s.commandList)
 	}
 	s.tasks.Go(func() {
 		defer close(s.ended)
@@ -342,6 +349,7 @@ func (s *lockSession) confirm() error {
 		if s.lost == nil {
 			s.lost = s.endErr
 		}
+		s.stop()
 	default:
 	}
 	silence := time.Since(s.lastAnswer) // The duration is negative if the clock was set back.

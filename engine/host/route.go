@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/crypto/ssh"
+
 	"certbook/engine/host/openssh"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -25,6 +27,7 @@ type hop struct {
 	acceptNew          bool
 	onRecorded         func(key string) error // called if its key was recorded now; may be nil
 	jump               bool                   // the hop is a jump host
+	firstKey           ssh.PublicKey          // It has presented this key to the first connection.
 }
 
 func (p *hop) address() string { return p.Address() }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -73,7 +74,7 @@ func (h *Host) run(ctx context.Context, argv, env []string, stdin input, limit i
 	}
 	if readOnly && !h.direct && stdin.size == 0 {
 		output := h.newCapture(limit, cancel)
-		code, err, done := h.inShell(ctx, shellLine(argv, fullEnv, how), output.stdout, output.stderr)
+		code, err, done := h.inShell(ctx, h.shellLine(argv, fullEnv, how), output.stdout, output.stderr)
 		if done {
 			return output.result(ctx, code, err)
 		}
@@ -92,24 +93,30 @@ func (h *Host) withCommandTimeout(ctx context.Context) (_ context.Context, stop 
 	if h.timeout <= 0 || isOverridden {
 		return ctx, func() {}
 	}
-	return context.WithTimeoutCause(ctx, h.timeout, fmt.Errorf("still running after %v (command_timeout)", h.timeout))
+	return context.WithTimeoutCause(ctx, h.timeout, fmt.Errorf("still running after %v (%w)", h.timeout, errCommandTimeout))
 }
+
+var errCommandTimeout = errors.New("command_timeout")
 
 // shellLine returns the line with which a persistent shell runs a program. A script of this package needs no
 // wrapper, unless it has variables. The shell's function watch_input ends it with the connection.
-func shellLine(argv, env []string, how effect) string {
+func (h *Host) shellLine(argv, env []string, how effect) string {
 	if how == reads && len(env) == 0 {
 		return "watch_input; " + quote(scriptWords(argv)) + " </dev/null"
 	}
-	return quote(wrap(argv, env, 0, "", ""))
+	return quote(h.wrap(argv, env, 0, ""))
 }
 
 // capture receives the output of one program.
-type capture struct{ stdout, stderr *limitedBuffer }
+type capture struct {
+	stdout, stderr *limitedBuffer
+	lock           *lockSession // The program runs under this lock, which may be nil.
+}
 
 // newCapture returns buffers for at most limit bytes each. If the program prints more, they call cancel.
 func (h *Host) newCapture(limit int, cancel func(why error)) capture {
 	return capture{
+		lock:   h.heldLock(),
 		stdout: &limitedBuffer{host: h.transport, limit: limit, full: cancel},
 		stderr: &limitedBuffer{host: h.transport, limit: min(limit, engine.MaxOutput), full: cancel},
 	}
@@ -131,6 +138,9 @@ func (c capture) result(ctx context.Context, code int, err error) (engine.Output
 		out.Code = -1
 		err = context.Cause(ctx)
 	}
+	if err == nil {
+		err = c.lock.checkKilled(ctx, code)
+	}
 	if err != nil {
 		err = addSurvivors(err, out.Stderr)
 	}
@@ -148,6 +158,8 @@ func (h *Host) inSession(ctx context.Context, argv, env []string, stdin input, s
 		if h.actAs == "" {
 			p.mark = rand.Text()
 			p.endsWithCertbook = stdin.mayLeaveProcess
+			exited := h.listLocalCommand(p.mark)
+			defer exited()
 		}
 		return h.transport.run(ctx, p)
 	}

@@ -24,6 +24,7 @@ var (
 	streamScript   = script.Read(scripts, "stream.sh")
 
 	lockScript     = script.Read(scripts, "lock.sh")
+	endLockScript  = script.Read(scripts, "end-lock.sh")
 	readLockScript = script.Read(scripts, "read-lock.sh")
 
 	readScript   = script.Read(scripts, "read.sh")

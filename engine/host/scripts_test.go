@@ -56,6 +56,11 @@ func TestEachShell(t *testing.T) {
 				out, err := end.CombinedOutput()
 				require.ErrorContains(t, cmd.Wait(), "terminated", "%v: %s", err, out)
 			})
+			t.Run("a dead session", func(t *testing.T) {
+				opt := s.Options()
+				opt.User, opt.Sudo = user, host.SudoAuto
+				requireCommandsEndWithTheirLock(t, dialled(t, opt), dialled(t, opt))
+			})
 			t.Run("an orphan", func(t *testing.T) {
 				cmd := exec.Command("sleep", "100")
 				cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -21,8 +21,7 @@ const (
 	maxMissedKeepAlives = 3 // unanswered keepalive probes after which a connection is closed
 )
 
-// remote is the transport for a machine behind SSH, with one connection, and a
-// session for each program.
+// remote is one connection to a machine behind SSH, with a session for each program.
 type remote struct {
 	clients      []*ssh.Client // the jump hosts in order, then the machine
 	slots        chan struct{} // has one value for each session that is open or being opened
@@ -57,6 +56,9 @@ func (r *remote) client() *ssh.Client { return r.clients[len(r.clients)-1] }
 func (r *remote) setLostErr(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if isHangUp(err) {
+		err = &explainedError{display.Message("the host or the network has closed it"), err}
+	}
 	if r.lost == nil {
 		r.lost = err
 	}
@@ -69,6 +71,36 @@ func (r *remote) lostErr(err error) error {
 		return r.lost
 	}
 	return err
+}
+
+// isAlive asks the server whether the connection still works. A request may fail before its end is recorded.
+func (r *remote) isAlive() bool {
+	_, _, err := r.client().SendRequest("keepalive@openssh.com", true, nil)
+	if err != nil {
+		r.setLostErr(err)
+	}
+	return err == nil
+}
+
+// explain returns the error of a request, or says that the connection was lost.
+func (r *remote) explain(ctx context.Context, err error) error {
+	if ctx.Err() != nil || r.isAlive() {
+		return err
+	}
+	return connectionLost(r.lostErr(err))
+}
+
+func connectionLost(reason error) error { return display.Errorf("the connection was lost: %w", reason) }
+
+// startTask starts a task unless the connection has ended, because close may be waiting for the tasks by then.
+func (r *remote) startTask(task func()) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.lost != nil {
+		return connectionLost(r.lost)
+	}
+	r.tasks.Go(task)
+	return nil
 }
 
 // sendKeepAlives sends keepalive probes until the connection ends.
@@ -153,11 +185,15 @@ func (r *remote) run(ctx context.Context, p process) (int, error) {
 		return -1, r.lostErr(nil)
 	}
 	result := make(chan exitResult, 1)
-	r.tasks.Go(func() {
+	err = r.startTask(func() {
 		defer func() { <-r.slots }()
 		code, err := r.session(ctx, line, p)
 		result <- exitResult{code, err}
 	})
+	if err != nil {
+		<-r.slots
+		return -1, err
+	}
 	select {
 	case e := <-result:
 		return e.code, e.err
@@ -214,10 +250,11 @@ func (r *remote) giveUp(refusal error, try int) error {
 	}
 	others := len(r.slots) - 1 // One slot is that of the refused session.
 	switch {
+	case try <= maxTriesAlone: // The server frees a session a little after it has closed it.
 	case longLived > 0 && others <= longLived:
 		return display.WithFix(&explainedError{display.Message("the SSH server allows only one session per connection, which is used by the lock"), refusal},
 			display.Message("set MaxSessions in its sshd_config to 2 or more (%v)", refusal))
-	case others <= 0 && try > maxTriesAlone: // Until then, the server may not have ended the last session.
+	case others <= 0:
 		return refusal
 	}
 	return nil
@@ -227,7 +264,7 @@ func (r *remote) giveUp(refusal error, try int) error {
 func (r *remote) session(ctx context.Context, line string, p process) (int, error) {
 	s, err := r.open(ctx, p.optional)
 	if err != nil {
-		return -1, fmt.Errorf("open session: %w", r.lostErr(err))
+		return -1, r.explain(ctx, fmt.Errorf("open session: %w", err))
 	}
 	defer s.Close()
 	if p.longLived {
@@ -243,7 +280,7 @@ func (r *remote) session(ctx context.Context, line string, p process) (int, erro
 		return -1, context.Cause(ctx)
 	}
 	if err := s.Start(line); err != nil {
-		return -1, fmt.Errorf("the host does not run commands: %w", r.lostErr(err))
+		return -1, r.explain(ctx, fmt.Errorf("the host does not run commands: %w", err))
 	}
 	done, fed := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -257,7 +294,7 @@ func (r *remote) session(ctx context.Context, line string, p process) (int, erro
 	close(done)
 	s.Close()
 	<-fed
-	return r.status(err)
+	return r.status(ctx, err)
 }
 
 // closeAfterExit closes a session that a background process keeps open after its program has exited.
@@ -288,7 +325,7 @@ func endSession(s *ssh.Session, done <-chan struct{}) {
 }
 
 // status converts the result of a session to an exit status.
-func (r *remote) status(err error) (int, error) {
+func (r *remote) status(ctx context.Context, err error) (int, error) {
 	var exit *ssh.ExitError
 	switch {
 	case err == nil:
@@ -298,6 +335,9 @@ func (r *remote) status(err error) (int, error) {
 			return 128 + n, nil
 		}
 		return exit.ExitStatus(), nil
+	case ctx.Err() == nil && r.isAlive() && errors.As(err, new(*ssh.ExitMissingError)):
+		return -1, display.WithFix(display.Errorf("the SSH server has closed the session before the command had ended"),
+			display.Message("if its sshd_config has a ChannelTimeout, increase that, or let the command print something regularly"))
 	}
 	return -1, fmt.Errorf("the connection was lost, and the command may still be running: %w", r.lostErr(err))
 }
@@ -324,7 +364,7 @@ func (r *remote) dial(ctx context.Context, address string) (net.Conn, error) {
 		return nil, &explainedError{strings.ToLower(refusal.Message), err} // The error's own text reads as if SSH had failed.
 	}
 	if err != nil {
-		return nil, r.lostErr(err)
+		return nil, r.explain(ctx, err)
 	}
 	return c, nil
 }

@@ -23,9 +23,10 @@ func TestWhenARefusedSessionIsTriedAgain(t *testing.T) {
 		"there were too many tries":       {others: 1, try: 50},
 		"the last session is ending":      {try: 10, want: true},
 		"the last session has ended":      {try: 11},
-		"only the lock is open":           {others: 1, longLived: 1, try: 1},
-		"the lock and a command are open": {others: 2, longLived: 1, try: 1, want: true},
-		"an idle shell makes room":        {others: 1, longLived: 1, try: 1, hasIdleShell: true, want: true},
+		"only the lock is open":           {others: 1, longLived: 1, try: 11},
+		"a session beside the lock ends":  {others: 1, longLived: 1, try: 10, want: true},
+		"the lock and a command are open": {others: 2, longLived: 1, try: 11, want: true},
+		"an idle shell makes room":        {others: 1, longLived: 1, try: 11, hasIdleShell: true, want: true},
 	} {
 		r := &remote{slots: make(chan struct{}, maxSessions), freeSession: func() bool { return c.hasIdleShell }}
 		for range c.others + 1 {

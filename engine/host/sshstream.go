@@ -24,7 +24,7 @@ func (r *remote) stream(ctx context.Context, address string) (net.Conn, error) {
 	}
 	s, err := r.open(ctx, false)
 	if err != nil {
-		return nil, fmt.Errorf("open session: %w", r.lostErr(err))
+		return nil, r.explain(ctx, fmt.Errorf("open session: %w", err))
 	}
 	stderr := &limitedBuffer{limit: 4 << 10}
 	s.Stderr = stderr

@@ -32,9 +32,11 @@ func (h *Host) ActAs(user string) engine.Host {
 	if user == "" || user == "root" {
 		return h
 	}
-	return &userHost{machine: h, Host: &Host{
+	u := &userHost{machine: h, Host: &Host{
 		name: h.name, user: h.user, transport: h.transport, root: h.root, env: h.env, direct: h.direct, sudo: h.sudo, timeout: h.timeout, actAs: user,
 	}}
+	u.lastLock.Store(h.lastLock.Load())
+	return u
 }
 
 // LookAs implements engine.Probe.

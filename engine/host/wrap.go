@@ -19,8 +19,8 @@ func readyArg(printsReady bool) string {
 }
 
 // wrap returns the argv that runs argv through wrapScript. Without an exitWord, that prints no markers.
-func wrap(argv, env []string, stdinSize int64, user, exitWord string) []string {
-	w := []string{"sh", "-c", wrapScript, "sh", exitWord, strconv.FormatInt(stdinSize, 10), user}
+func (h *Host) wrap(argv, env []string, stdinSize int64, exitWord string) []string {
+	w := []string{"sh", "-c", wrapScript, "sh", exitWord, strconv.FormatInt(stdinSize, 10), h.actAs, h.commandList()}
 	w = append(w, env...)
 	w = append(w, "--")
 	return append(w, argv...)

@@ -32,6 +32,11 @@ living() { # NUMBER/START..., prints the numbers of those that are still running
 		[ "$1" = Z ] || [ "${20}" != "${one#*/}" ] || printf '%s ' "${one%/*}"
 	done
 }
+identify() { # sets self to the NUMBER/START of this shell
+	read -r self <"/proc/$$/stat"
+	set -- ${self##*) }
+	self=$$/${20}
+}
 await() { # SECONDS NUMBER/START...
 	read -r now _ </proc/uptime
 	until=$((${now%.*} + $1))
@@ -41,7 +46,7 @@ await() { # SECONDS NUMBER/START...
 		read -r now _ </proc/uptime
 	done
 }
-end() { # MARK GROUP
+end() { # MARK GROUP, one of which may be empty
 	if [ -z "$1" ]; then
 		kill -s TERM -- "-$2"
 		sleep 4 4>&-
@@ -49,7 +54,7 @@ end() { # MARK GROUP
 		return
 	fi
 	all=$(family "$1")
-	kill -s TERM -- "-$2" $(living $all)
+	kill -s TERM ${2:+--} ${2:+"-$2"} $(living $all)
 	await 4 $all
 	all="$all $(family "$1")"
 	kill -s KILL $(living $all)
@@ -57,5 +62,5 @@ end() { # MARK GROUP
 	for left in $(living $all | tr ' ' '\n' | sort -u); do
 		read -r _ name <"/proc/$left/status" && printf '\001certbook-left %s (%s)\n' "$name" "$left" >&4
 	done
-	kill -s KILL -- "-$2"
+	[ -z "$2" ] || kill -s KILL -- "-$2"
 }

@@ -1,12 +1,13 @@
 #!/bin/sh
 # Holds a machine's lock: a flock on a file that contains its owner.
 #
-#	lock.sh SAY DIRECTORY WAIT PATIENCE LINE MARKED-LINE TURN PROGRAMS [IF-FULL]
+#	lock.sh SAY DIRECTORY WAIT PATIENCE LINE MARKED-LINE TURN PROGRAMS [IF-FULL [LIST]]
 #
 # SAY is for ready.sh; times are in seconds. The script first checks that a run could work here
 # with PROGRAMS. If TURN is "check", that is all, and with "programs" it does not try the disk either.
 # If it is "wait", the script then waits for a line.
 # If IF-FULL is "go-on" and the disk is full, the lock is only the flock, and its file stays empty.
+# LIST is the file for the commands that run under this lock; see lock_commands.go.
 # It first prints one of these lines:
 #
 #	unfit ...                  a run could not work here, see unfit.sh; the script ends
@@ -24,8 +25,9 @@
 # only do that since coreutils 8.24, and would otherwise block if any file system of the host does.
 . ./ready.sh
 . ./lock-functions.sh
+. ./end-commands.sh
 
-dir=$2 wait=$3 patience=$4 line=$5 marked=$6 turn=$7 programs=$8 if_full=${9:-}
+dir=$2 wait=$3 patience=$4 line=$5 marked=$6 turn=$7 programs=$8 if_full=${9:-} list=${10:-}
 . ./unfit.sh
 [ ! -e "$file" ] || [ -f "$file" ] || die "$file is not a regular file"
 [ "$turn" != check ] || exit 0
@@ -60,23 +62,38 @@ flock -w "$wait" 9 || {
 	tell held
 	exit 0
 }
+end_commands "$dir"/commands-*
+if [ -n "$list" ]; then
+	identify
+	printf 'lock %s\n' "$self" 2>/dev/null >"$list" || [ -e "$list" ] || die "cannot write $list"
+fi
 if [ -s "$file" ]; then
 	tell left
 	case $(hear) in
 	take) ;;
 	mark) line=$marked ;;
-	*) exit 0 ;;
+	*)
+		rm -f -- "$list"
+		exit 0
+		;;
 	esac
 fi
 keep "$line"
 echo locked
-while word=$(hear); do
+while :; do
+	word=$(hear) || {
+		# If the input has ended and not timed out, the wrappers have heard of that too, and end their commands.
+		[ $? != 124 ] || end_commands "$list"
+		die "no heartbeat from the run's process"
+	}
 	# shellcheck disable=SC3013 # dash, bash and busybox have -ef
 	[ "$file" -ef "/proc/$$/fd/9" ] || die "$file was removed or replaced"
+	[ -z "$list" ] || [ -e "$list" ] || die "$list was removed"
 	case $word in
 	beat) touch -c -- "$file" 9>&- ;;
 	mark) keep "$marked" ;;
 	free)
+		rm -f -- "$list"
 		keep ""
 		echo freed
 		exit 0
@@ -85,4 +102,3 @@ while word=$(hear); do
 	esac
 	echo alive
 done
-die "no heartbeat from the run's process"

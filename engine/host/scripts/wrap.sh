@@ -1,12 +1,13 @@
 #!/bin/sh
 # Runs a program with an environment and SIZE bytes of standard input.
 #
-#	wrap.sh SAY SIZE USER NAME=VALUE... -- PROGRAM ARGUMENT...
+#	wrap.sh SAY SIZE USER LIST NAME=VALUE... -- PROGRAM ARGUMENT...
 #
 # It keeps watching standard input, which ends if the connection is lost or the other side closes
 # it, and then ends the program. After printing that it is running (SAY, ready.sh) it waits for the
 # word go, so that a command that was cancelled by then never starts. After the program has exited, it
-# prints SAY as a marker; see background.go.
+# prints SAY as a marker; see background.go. If LIST is not empty, the program is entered in that file;
+# see lock_commands.go.
 #
 # The left side of the pipe is the watcher. It prints its process ID, so that the right side can end
 # it with SIGPIPE, the only signal that no shell reports. If PROGRAM runs as a user (USER), the
@@ -15,9 +16,16 @@
 . ./end.sh
 
 [ -z "$1" ] || read -r _ || exit 125
-exit_word=$1 n=$2 user=$3 mark=
-[ -n "$user" ] || read -r mark </proc/sys/kernel/random/uuid
-shift 3
+exit_word=$1 n=$2 user=$3 certbook_list=$4 mark=
+read -r certbook_id </proc/sys/kernel/random/uuid
+[ -n "$user" ] || mark=$certbook_id
+shift 4
+enter() { [ ! -e "$certbook_list" ] || printf '%s\n' "$*" >>"$certbook_list"; } 2>/dev/null
+if [ -n "$certbook_list" ]; then
+	identify
+	enter start "$certbook_id" "$self"
+	[ -e "$certbook_list" ] || exit 143 # The lock has ended, which would have ended the program.
+fi
 . ./environment.sh
 while [ "$1" != -- ]; do
 	# shellcheck disable=SC2163 # it is NAME=VALUE
@@ -27,6 +35,7 @@ done
 shift
 command -v "$1" >/dev/null 2>&1 || {
 	printf '%s: command not found in PATH=%s\n' "$1" "$PATH" >&2
+	enter exit "$certbook_id"
 	exit 127
 }
 exec 3<&0
@@ -46,6 +55,7 @@ exec 3<&0
 	if [ -n "$mark" ]; then export CERTBOOK_COMMAND="$mark"; else trap : TERM; fi
 	"$@"
 	code=$?
+	enter exit "$certbook_id"
 	exec </dev/null
 	kill -s PIPE "$watcher"
 	exit $code
