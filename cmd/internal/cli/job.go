@@ -76,8 +76,8 @@ func (l job) execute(ctx context.Context, quiet bool, start func(context.Context
 	defer signal.Stop(signals)
 	stop, done, last := make(chan struct{}), make(chan struct{}), make(chan os.Signal)
 	go func() { last <- l.watch(signals, done, stop, cancel) }()
-	l.prompts.stop = stop
-	defer func() { l.prompts.stop = nil }()
+	l.prompts.stop, l.prompts.signals = stop, signals
+	defer func() { l.prompts.stop, l.prompts.signals = nil, nil }()
 	r, err := start(ctx, launch.Control{Events: l.prompts.out.Emit, Stop: stop, Alter: l.prompts.std.alter})
 	close(done)
 	if errors.Is(err, launch.ErrNoLog) {

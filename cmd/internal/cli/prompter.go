@@ -4,8 +4,11 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"io"
+	"os"
 	"strings"
 	"sync"
+	"syscall"
 
 	"certbook/engine/report/live"
 	"certbook/schema/display"
@@ -16,9 +19,10 @@ import (
 // prompter asks questions on the terminal.
 type prompter struct {
 	std     streams
-	out     *live.Output    // std.err, also during a run
-	stop    <-chan struct{} // is closed when the user stops the present run; nil outside of one
-	asking  sync.Mutex      // one question at a time
+	out     *live.Output     // std.err, also during a run
+	stop    <-chan struct{}  // is closed when the user stops the present run; nil outside of one
+	signals chan<- os.Signal // The present run gets its signals here.
+	asking  sync.Mutex       // one question at a time
 	mu      sync.Mutex
 	answers map[string]string
 }
@@ -41,8 +45,14 @@ func (p *prompter) Confirm(ctx context.Context, question string) (bool, error) {
 	style := p.std.style(p.std.err, false)
 	answered := p.out.Ask(wrapProse(display.Text(style.Text(question))+" [yes/no]", style.Width) + " ")
 	answer := make(chan string, 1)
+	signals := p.signals
 	go func() { // ends with the line, or with the process
-		line, _ := bufio.NewReader(p.std.in).ReadString('\n')
+		line, err := bufio.NewReader(p.std.in).ReadString('\n')
+		isCtrlD := errors.Is(err, io.EOF) && p.std.terminal()
+		if hasClosed := err != nil && !isCtrlD; hasClosed && signals != nil {
+			signals <- syscall.SIGHUP // The real one comes later, or never. Nobody has answered.
+			return
+		}
 		answer <- line
 	}()
 	select {
