@@ -54,7 +54,7 @@ func (l job) leftovers(r result) (lines []string) {
 	}
 	if len(replaced) > 0 && r.Origin.Undoes == "" {
 		lines = append(lines, display.Message("the original files are on %s in %s",
-			display.Names(replaced, 8), runDirectories(engine.ReplacedDir, id, activity, replaced)))
+			display.Names(replaced, 8), runDirectories(engine.ReplacedDir, id, activity, replaced, l.replacedDirectories(id, replaced)...)))
 	}
 	if len(parked) > 0 {
 		lines = append(lines, display.Message("a manifest that was moved away is on %s in %s",
@@ -63,11 +63,21 @@ func (l job) leftovers(r result) (lines []string) {
 	return lines
 }
 
+// replacedDirectories returns the directories of the attempts that have saved a file on some hosts, or have tried to.
+func (l job) replacedDirectories(id string, hosts []string) (dirs []string) {
+	_ = history.Dir(l.runDir).Events(id, func(e engine.Event) { // runDirectories can do without the log.
+		mayHaveSaved := e.Kind == engine.FileWritten && cmp.Or(e.After, e.Error) != ""
+		if mayHaveSaved && slices.Contains(hosts, e.Host) {
+			dirs = append(dirs, engine.ReplacedDir+"/"+e.Run)
+		}
+	})
+	return dirs
+}
+
 // runDirectories names the directories in parent that a run and the runs that it has resumed have used on some hosts,
-// the oldest first. If the log does not tell, it names that of the run.
-func runDirectories(parent, id string, activity engine.Activity, hosts []string) string {
+// the oldest first. If the log does not tell, it names that of the run. used has those that are known already.
+func runDirectories(parent, id string, activity engine.Activity, hosts []string, used ...string) string {
 	directory := regexp.MustCompile(regexp.QuoteMeta(parent) + `/\d{8}T\w+-\w+`)
-	var used []string
 	for _, command := range activity.Commands {
 		isCreation := strings.Contains(command.Line, "mkdir ") // Other commands also name the directories of older runs.
 		if isCreation && slices.Contains(hosts, command.Host) {
