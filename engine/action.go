@@ -42,8 +42,8 @@ type Applier interface {
 }
 
 // Reverter is an action that can undo its Apply, even one that failed halfway. Revert
-// is called at most once, in reverse order of the steps, with a context that an
-// interrupt does not cancel. If it leaves its changes in place on purpose, it says why
+// is called in reverse order of the steps, and again only if the connection was lost meanwhile. An
+// interrupt does not cancel its context. If it leaves its changes in place on purpose, it says why
 // in an error that has the method KeptOnPurpose(). If it fails after it has restored some
 // files, the error's method Restored() []string names them.
 type Reverter interface {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -67,7 +68,11 @@ func (b *builder) newInventoryHost(name string) inventoryHost {
 	if host.address == "" {
 		host.address = name
 	}
-	if limit := b.Inventory.SSHOf(name).CommandTimeout; limit != nil {
+	ssh := b.Inventory.SSHOf(name)
+	if entry.Connection != "local" {
+		host.reconnect = cmp.Or(ssh.Reconnect, new(schema.Duration(schema.DefaultReconnect))).Std()
+	}
+	if limit := ssh.CommandTimeout; limit != nil {
 		host.commandTimeout = limit.Std()
 	}
 	var sources strings.Builder

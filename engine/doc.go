@@ -73,7 +73,7 @@
 //
 // If a step with on_error: warn fails, only that step is reverted, its failure becomes a
 // [Finding], and the host continues. Expressions see the step as failed, and run.failed
-// stays false. A lost connection or lock, a log that cannot be written and a cancelled
+// stays false. A host that stays lost, a log that cannot be written and a cancelled
 // context are no failures of a step, and end the work on the host as always.
 //
 // Steps in finally run after a rollback, and nothing that they do is reverted. If one

@@ -112,7 +112,7 @@ type foresight struct {
 func (s *stepRun) newForesight(later []*stepRun) *foresight {
 	f := &foresight{present: s, later: later, forecast: s.h.forecast.Branch(), tried: map[*stepRun]error{}}
 	f.probe = &planProbe{
-		Probe: &recorder{Host: s.h.conn, s: s}, pending: f.forecast.Pending(),
+		Probe: &recorder{Host: s.patient(s.h), s: s}, pending: f.forecast.Pending(),
 		memory: &recall.Memory{}, silent: &recall.SilentServers{}, now: s.Now,
 	}
 	if s.plan.Run.Plan { // A plan changes nothing, so what it has read is still true.

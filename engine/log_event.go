@@ -34,7 +34,9 @@ const (
 	RevertFailed    Kind = "revert-failed"
 	CommandRun      Kind = "command"
 	FileWritten     Kind = "file-written"
-	LockLost        Kind = "lock-lost" // nothing more is changed on the host, or a lock has expired or could not be released
+	ConnectionLost  Kind = "connection-lost" // The run tries to reconnect until the time in Until.
+	Reconnected     Kind = "reconnected"     // The run has the connection and its lock back.
+	LockLost        Kind = "lock-lost"       // nothing more is changed on the host, or a lock has expired or could not be released
 	HostFinished    Kind = "host-finished"
 	Interrupted     Kind = "interrupted"
 	Notified        Kind = "notified" // a message about the run was sent, or could not be sent: Error
@@ -90,7 +92,7 @@ type Event struct {
 	Tolerated bool           `json:"tolerated,omitempty"` // on step-failed: on_error is warn, and the run continues; on host-unreachable: the run does not need the host; on step-reverted and revert-failed: of that step alone
 	Stands    bool           `json:"stands,omitempty"`    // of a step in a resumed run: what an earlier attempt has logged about it stands
 	CutOff    bool           `json:"cut_off,omitempty"`   // on step-failed, step-retry and revert-failed: the run was cancelled or has lost the host, and did not see the step end
-	Lost      bool           `json:"lost,omitempty"`      // on step-failed: it was cut off because the run has lost its connection or its lock
+	Lost      bool           `json:"lost,omitempty"`      // on step-failed and step-retry: it was cut off because the run has lost its connection or its lock
 	Kept      bool           `json:"kept,omitempty"`      // on revert-failed: nothing has failed; the step has left valid files in place on purpose
 	Noticed   bool           `json:"noticed,omitempty"`   // on step-ok: see Result.Noticed
 	Digest    string         `json:"digest,omitempty"`    // at the end of a query: a salted, short hash of outputs that are used, but not logged

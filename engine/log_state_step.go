@@ -24,7 +24,7 @@ type loggedStep struct {
 	failed       bool // The step has failed its host by itself, not because its run ended.
 	uncertain    bool // Nobody saw its last Apply end, or its last Revert succeed.
 	unverified   bool // The step has not succeeded since it last began a change.
-	losses       int  // The step has failed so often in a row because its host was lost.
+	losses       int  // The step was cut off so often in a row because its host was lost.
 	harmless     bool // see Event.Harmless
 	reverted     bool
 	wroteFiles   bool // see resume.History
@@ -89,6 +89,9 @@ func (op *loggedOperation) workOnStep(s *loggedStep, e Event) {
 	case StepIntent:
 		op.beginChange(s, e)
 	case StepRetry:
+		if e.Lost {
+			s.losses++
+		}
 		if op.sawApplyEnd(s, e) {
 			s.uncertain = false
 		}

@@ -75,6 +75,7 @@ type PlannedHost struct {
 	GetsSecret bool // a step passes it a secret, possibly one of another host
 
 	commandTimeout time.Duration // It is 0 unless the inventory sets a limit.
+	reconnect      time.Duration // It is ssh.reconnect, and 0 for a local host.
 
 	address  string
 	excluded bool // --limit excludes the host.

@@ -98,7 +98,7 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState, 
 	if h.err == nil {
 		h.err = cause
 	}
-	if x.checkContact(ctx, h) != nil { // Every revert would fail, and a resumed run would repeat those steps.
+	if x.requireContact(ctx, h) != nil { // Every revert would fail, and a resumed run would repeat those steps.
 		if h.dirty {
 			h.err = display.Errorf("%w; without its connection and its lock, the host is not rolled back", h.err)
 		}
@@ -211,7 +211,11 @@ func (s *stepRun) revert(ctx context.Context, a *appliedStep) error {
 	s.event(Event{Kind: StepReverting, Tolerated: onlyThisStep})
 	s.undoing, s.warnings = true, nil
 	guards := s.guardsAmong(s.h.applied[:slices.Index(s.h.applied, a)])
-	err := s.watched(ctx, s.step, guards, func() error { return s.revertAllAttempts(s.collectWarnings(ctx), a) })
+	try := func() error {
+		s.hasActed = true
+		return s.revertAllAttempts(s.collectWarnings(ctx), a)
+	}
+	err := s.watched(ctx, s.step, guards, func() error { return s.tryDespiteCuts(ctx, try) })
 	cancelled := err != nil && errors.Is(ctx.Err(), context.Canceled)
 	if cancelled && onlyThisStep { // The host fails, so that a resumed run reverts the step.
 		s.h.err = fmt.Errorf("%s: %w", s.step.ID, ctx.Err())
@@ -290,9 +294,12 @@ func (s *stepRun) reapply(ctx context.Context, a *appliedStep) bool {
 	follower.Follow()
 	attempts := max(a.step.Retry.Attempts, reapplyAttempts)
 	for s.attempt = 1; ; s.attempt++ {
-		_, _, err = s.checkAndApply(ctx, follower)
+		err = s.tryDespiteCuts(ctx, func() error {
+			_, _, err := s.checkAndApply(ctx, follower)
+			return err
+		})
 		isSecondFailure := s.hasFailed() && s.intent != nil // Another restart would only delay the report.
-		isHopeless := isSecondFailure || isLostContact(s.markLostContact(ctx, err))
+		isHopeless := isSecondFailure || isLostContact(err)
 		triesAgain := err != nil && !isHopeless && s.attempt < attempts && s.Sleep(ctx, reapplyPause) == nil
 		if !triesAgain {
 			s.endRevert(err)

@@ -21,7 +21,8 @@ type hostState struct {
 	dialErr  error         // why connecting has failed
 	dialTime time.Duration // how long connecting took
 	slots    chan struct{} // limits how many hosts are worked on at once; this host has one of the slots
-	lock     Held
+	lock     *hostLock
+	contact  contact
 	lockLost bool // The lock was lost, and this is logged.
 	facts    any  // see Runner.Gather
 

@@ -50,6 +50,7 @@ func (s *stepRun) acquire(ctx context.Context, locker RunLocker) (Result, error)
 	if err != nil || every <= 0 {
 		return res, err
 	}
+	s.holdsRunLock = true
 	k := &heldRunLock{RunLocker: locker, s: s, hosts: []Host{s.h.host}}
 	if lock, expires := locker.(expiringLocker); expires {
 		lasts, _ := lock.ExtendedBy() // Acquire has just written the lock.
@@ -92,6 +93,8 @@ func (k *heldRunLock) renew(ctx context.Context) (isLost bool) {
 
 // release releases the lock through the first host that can do so.
 func (k *heldRunLock) release(ctx context.Context) (firstErr error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+	defer cancel()
 	for _, host := range k.hosts {
 		err := k.Release(ctx, host)
 		if err == nil {
@@ -122,11 +125,15 @@ func (x *execution) releaseRunLocks(ctx context.Context) {
 		k.stop()
 		k.tasks.Wait()
 		k.warnIfExpired(k.whyNotRenewed)
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
-		if err := k.release(ctx); err != nil {
+		h := k.s.h
+		wasCut := x.watchContact(ctx, h)
+		err := k.release(ctx)
+		if err != nil && wasCut() && x.regainContact(ctx, h, x.timeToUnlock(h)) == nil {
+			err = k.release(ctx)
+		}
+		if err != nil {
 			k.s.event(Event{Kind: LockLost, Error: err.Error()})
 		}
-		cancel()
 	}
 }
 

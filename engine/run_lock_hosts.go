@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -257,42 +258,58 @@ func (x *execution) hostsToLock(ctx context.Context) []*hostState {
 
 // lockHost locks one host. It takes over an abandoned lock if [Locking] allows that, and the log has it.
 func (x *execution) lockHost(ctx context.Context, h *hostState, holder Holder) error {
-	held, err := h.conn.Lock(ctx, holder, func(left Lock) error {
+	take := func(left Lock) error {
+		if left.Run == holder.Run && h.contact.losses.Load() > 0 { // The answer to the first request was lost.
+			return nil
+		}
 		reason, err := x.Lock.takesOver(left)
 		if err != nil {
 			return err
 		}
 		x.emit(Event{Kind: LockTakenOver, Host: h.name, Message: display.Message("abandoned by %s; taken over: %s", left, reason)})
 		return x.eventLogErr()
+	}
+	var held Held
+	err := x.despiteCuts(ctx, h, x.reconnectTime(h), func() (err error) {
+		if held, err = h.conn.Lock(ctx, holder, take); x.endDeadSession(ctx, h, err) {
+			held, err = h.conn.Lock(ctx, holder, take)
+		}
+		return err
 	})
 	var locked *LockedError
 	var left *AbandonedError
 	switch {
 	case errors.As(err, &locked) && locked.Lock.Run == holder.Run:
 		return errors.New("the inventory lists this machine twice, under different names; this run has already locked it")
-	case errors.As(err, &locked), errors.As(err, &left), err == nil:
+	case errors.As(err, &locked), errors.As(err, &left):
+	case err == nil:
+		h.lock = &hostLock{holder: holder}
+		h.lock.session.Store(&held)
 	default:
 		err = fmt.Errorf("lock: %w", err)
 	}
-	h.lock = held
 	return err
 }
 
 // checkLock checks before each change that this run still holds the host's lock.
 // Otherwise another run may be working there.
-func (r *recorder) checkLock(ctx context.Context) error {
-	held := r.s.h.lock
-	if held == nil {
+func (r *recorder) checkLock(ctx context.Context) (err error) {
+	defer func() { r.s.hasPassedLock.CompareAndSwap(false, err == nil) }()
+	if r.s.runsWithoutHost() {
+		return r.s.checkOwnLock(ctx, r.s.machine())
+	}
+	if r.s.h.lock == nil {
 		return nil
 	}
+	held := r.s.h.lock.held()
 	check := held.Change
 	if r.locking {
 		check = held.Check
 	}
-	err := r.s.stillLocked(ctx, r.s.h, check)
-	if m := r.s.machine(); err == nil && m != r.s.h && m.lock != nil {
+	err = r.s.stillLocked(ctx, r.s.h, check)
+	if m := r.s.machine(); err == nil && m != r.s.h {
 		// The other machine is not marked as changed, because what a crash leaves belongs to the step's host.
-		err = r.s.stillLocked(ctx, m, m.lock.Check)
+		err = r.s.checkOwnLock(ctx, m)
 	}
 	return err
 }
@@ -302,6 +319,10 @@ func (x *execution) stillLocked(ctx context.Context, h *hostState, check func(co
 	err := check(ctx)
 	if err == nil || ctx.Err() != nil {
 		return err
+	}
+	err = cmp.Or(h.lostConnection(), err) // The error of the lock would speak of a command.
+	if x.mayReconnect(h) {                // The run may get the lock back.
+		return lostContactError{err}
 	}
 	return x.lostLock(h, err)
 }
@@ -323,7 +344,13 @@ func (x *execution) unlock(ctx context.Context, h *hostState) {
 	if h.lock == nil {
 		return
 	}
-	if err := h.lock.Release(context.WithoutCancel(ctx)); err != nil {
+	hasAsked := false
+	err := x.despiteCuts(ctx, h, x.timeToUnlock(h), func() error {
+		hasAsked = true
+		return h.lock.held().Release(context.WithoutCancel(ctx))
+	})
+	onlyAnswerWasLost := hasAsked && errors.Is(err, errLockChanged)
+	if err != nil && !onlyAnswerWasLost {
 		_ = x.lostLock(h, err) // the event reports it
 	}
 }

@@ -53,6 +53,7 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 	isFirstApply := s.applied() == nil
 	wasDirty := s.h.dirty
 	s.markApplied(applier)
+	s.hasActed = true
 	if err := s.apply(ctx, applier, host); err != nil {
 		return false, res, err
 	}
@@ -115,7 +116,7 @@ func (s *stepRun) checkStart(ctx context.Context, action Action, p Probe, change
 func (s *stepRun) prepare(ctx context.Context, prepare preparation) error {
 	host := s.recorder()
 	host.locking = true // The lock must not record this as a change.
-	return prepare(s.collectWarnings(ctx), host)
+	return s.despiteCuts(ctx, s.machine(), s.patience(s.machine()), func() error { return prepare(s.collectWarnings(ctx), host) })
 }
 
 // logIntent puts on stable storage what the step is about to change. After an error, it must not be changed.
@@ -123,7 +124,8 @@ func (s *stepRun) logIntent(ctx context.Context, changes []Change) error {
 	if err := ctx.Err(); err != nil { // Once the intent is logged, the log could not tell that nothing was done.
 		return err
 	}
-	if needsLock := s.step.On == "" || s.step.spec.Watch != nil; needsLock { // No program runs for a host without it.
+	needsLock := s.step.On == "" || s.step.spec.Watch != nil // No program runs for a host without it.
+	if needsLock && !s.runsWithoutHost() {
 		if err := s.checkOwnLock(ctx, s.h); err != nil {
 			return err
 		}

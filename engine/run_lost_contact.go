@@ -1,13 +1,14 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 )
 
-// A run does not connect to a host a second time. Once the connection or the lock is lost, as after a reboot, it neither
-// tries again, nor waits, nor rolls back there. It leaves the host as a crash would, so that a resumed run goes on from
-// that point. Package resume makes sure that this does not repeat the step that has cut the connection.
+// Once a run has given up on a lost connection or lock (run_reconnect.go), it neither tries again, nor waits, nor rolls
+// back on that host. It leaves the host as a crash would, so that a resumed run goes on from that point. Package resume
+// makes sure that this does not repeat the step that has cut the connection.
 
 // lostContactError is an error that is due to a lost connection or lock, and says nothing about its step.
 type lostContactError struct{ error }
@@ -25,7 +26,7 @@ func (x *execution) checkContact(ctx context.Context, h *hostState) error {
 	if err == nil || ctx.Err() != nil || errors.As(err, new(*ExitError)) {
 		return ctx.Err()
 	}
-	return lostContactError{err}
+	return lostContactError{cmp.Or(h.lostConnection(), err)}
 }
 
 // checkOwnLock returns an error if the run has locked a host, and no longer holds that lock.
@@ -33,14 +34,29 @@ func (x *execution) checkOwnLock(ctx context.Context, h *hostState) error {
 	if h.lock == nil {
 		return nil
 	}
-	return x.stillLocked(ctx, h, h.lock.Check)
+	return x.stillLocked(ctx, h, h.lock.held().Check)
 }
 
 // markLostContact returns the error of a try as a lostContactError, if the step's machine no longer answers. A program
 // that was seen to exit has failed by itself.
 func (s *stepRun) markLostContact(ctx context.Context, err error) error {
-	if err == nil || errors.As(err, new(*ExitError)) || !isLostContact(s.checkContact(ctx, s.machine())) {
+	isExplained := err == nil || isLostContact(err) || errors.As(err, new(*ExitError))
+	if isExplained || !isLostContact(s.checkContact(ctx, s.machine())) {
 		return err
 	}
-	return lostContactError{err}
+	if s.step.isCommand() { // Its error names the command. Any other names a request that means nothing to the user.
+		return lostContactError{err}
+	}
+	return lostContactError{cmp.Or(s.machine().lostConnection(), err)}
+}
+
+// requireContact is checkContact, but gets the host back if it can.
+func (x *execution) requireContact(ctx context.Context, h *hostState) error {
+	return x.despiteCuts(ctx, h, x.reconnectTime(h), func() error { return x.checkContact(ctx, h) })
+}
+
+// runsWithoutHost reports whether the step runs even if its host is lost. That is for a step in finally that runs
+// elsewhere, and only reads or may fail, such as the end of a silence. A return to the load balancer has to wait.
+func (s *stepRun) runsWithoutHost() bool {
+	return s.machine() != s.h && (s.step.Warns || s.bound().effect == Reads) && s.inFinally()
 }

@@ -62,7 +62,7 @@ func TestAResumeAsksBeforeItRepeatsWhatMayHaveCutTheConnection(t *testing.T) {
 		"a restart":          {step: "action: restart, with: {key: it, always: true}", command: "set it"},
 		"finally has run elsewhere": {
 			step: "action: talk, with: {key: it, harmless: true}", command: "say it", isSeenToEnd: true,
-			finally: "{id: tell, action: command, on: m2, with: {key: tell, harmless: true}}",
+			finally: "{id: tell, action: command, on: m2, on_error: warn, with: {key: tell, harmless: true}}",
 		},
 	} {
 		plays := "plays: [{name: p, hosts: m1, finally: [" + c.finally + "], " +

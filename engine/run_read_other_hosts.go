@@ -25,7 +25,7 @@ func (s *stepRun) observe(ctx context.Context, wanted func(name string, groups [
 			continue
 		}
 		dialing.Go(func() {
-			conn := other.connect(func() (Machine, error) { return s.Dial(ctx, name) })
+			conn := other.connect(s, name, func() (Machine, error) { return s.Dial(ctx, name) })
 			if conn == nil {
 				return
 			}
@@ -43,8 +43,8 @@ func (s *stepRun) readOther(name string, conn Host) Probe {
 	return readOnly{&recorder{Host: conn, s: s}, stepView{s, name}}
 }
 
-// observedHosts has the connections through which steps read other hosts. They cannot use hostState,
-// which belongs to the goroutine that works on its host.
+// observedHosts has the connections through which steps read other hosts. Of a hostState they only use
+// its contact and its lock, because the rest belongs to the goroutine that works on its host.
 type observedHosts struct {
 	mu    sync.Mutex
 	hosts map[string]*observedHost
@@ -52,12 +52,13 @@ type observedHosts struct {
 
 // observedHost is a host as the steps of other hosts see it.
 type observedHost struct {
-	working bool    // the run is connected to it, and it has not failed
-	shared  Machine // the run's connection, or nil
-	down    bool    // the run could not connect
+	working bool       // the run is connected to it, and it has not failed
+	shared  Machine    // the run's connection, or nil
+	state   *hostState // the owner of that connection
+	down    bool       // the run could not connect
 
 	dial sync.Once
-	own  Machine // a connection that was made only for reading, or nil
+	own  *hostState // has a connection that was made only for reading, or nil
 }
 
 // host returns the entry of a host.
@@ -77,33 +78,36 @@ func (o *observedHosts) host(name string) *observedHost {
 func (o *observedHosts) note(hosts map[string]*hostState) {
 	for name, state := range hosts {
 		h := o.host(name)
-		h.shared = state.conn
+		h.shared, h.state = state.conn, state
 		h.down = state.dialErr != nil
 		h.working = state.conn != nil && state.err == nil
 	}
 }
 
 // connect returns a connection to the host, or nil if it cannot be reached. It dials at most once.
-func (h *observedHost) connect(dial func() (Machine, error)) Machine {
+func (h *observedHost) connect(s *stepRun, name string, dial func() (Machine, error)) Host {
 	if h.down {
 		return nil
 	}
 	if h.shared != nil {
-		return h.shared
+		return patientHost{h.shared, s, h.state}
 	}
 	h.dial.Do(func() {
 		if conn, err := dial(); err == nil {
-			h.own = conn
+			h.own = &hostState{name: name, conn: conn}
 		}
 	})
-	return h.own
+	if h.own == nil {
+		return nil
+	}
+	return s.patient(h.own)
 }
 
 // close closes the connections that were made only for reading.
 func (o *observedHosts) close() {
 	for _, h := range o.hosts {
 		if h.own != nil {
-			_ = h.own.Close() // nothing is pending on this connection
+			_ = h.own.conn.Close() // nothing is pending on this connection
 		}
 	}
 }
@@ -138,5 +142,5 @@ func (r *recorder) peer(host string) (Host, error) {
 	if other == nil || other.conn == nil || r.s.plan.isController(host) {
 		return nil, display.Errorf("this run is not connected to %q; start a new one that includes this host", host)
 	}
-	return other.conn, nil
+	return r.s.patient(other), nil
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"certbook/engine/internal/resume"
@@ -39,6 +40,15 @@ type stepRun struct {
 	dirtyBefore bool // The host was dirty before the step.
 	undoing     bool // The Revert of its action is being called.
 	reverting   bool // The step is being rolled back together with its play.
+
+	// These are about lost connections; see run_repeat.go.
+	hasActed         bool        // The latest try has called Apply or Revert.
+	hasPassedLock    atomic.Bool // A change of that try has got past the check of the lock.
+	wasCutOff        bool        // An earlier try was cut off.
+	cutChanges       int         // So many tries were cut off after they had acted.
+	isRepeatDue      bool        // Such a try is about to be repeated, and the log does not say so yet.
+	holdsRunLock     bool        // The step has taken its lock, which it must not do twice.
+	hasWaitedForPeer atomic.Bool // The try has spent some of its time on reconnecting to another host.
 
 	isAhead      bool // The step is only asked what it would do, before its turn; see forecast.go.
 	isBeforePlay bool // No other step asks that, but the check before the first change.

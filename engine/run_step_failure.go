@@ -17,7 +17,8 @@ func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 	failed := Event{Kind: StepFailed, Error: err.Error(), Attempt: s.attempt, Lost: isLostContact(err)}
 	failed.CutOff = failed.Lost || ctx.Err() != nil
 	failed.NotStarted = s.notStarted(err)
-	if s.step.Warns {
+	hasLostOwnHost := failed.Lost && s.machine() == s.h && s.h.contact.givenUp.Load() != nil
+	if s.step.Warns && !hasLostOwnHost {
 		fatal := s.whyHostCannotContinue(ctx)
 		if fatal == nil {
 			s.tolerate(ctx, failed, err, res)
@@ -52,10 +53,10 @@ func (s *stepRun) whyHostCannotContinue(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := s.eventLogErr(); err != nil {
+	if err := s.eventLogErr(); err != nil || s.runsWithoutHost() {
 		return err
 	}
-	return s.checkContact(ctx, s.h)
+	return s.requireContact(ctx, s.h)
 }
 
 // expressionError is the error of an expression whose values a resumed run would take over, and so fail again.

@@ -24,8 +24,8 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 	delay := float64(retry.Delay)
 	for s.attempt = 1; ; s.attempt++ {
 		s.action = action
-		applied, res, err := s.watchedTry(ctx, action)
-		err = s.markLostContact(ctx, err)
+		applied, res, err := s.watchedTry(ctx)
+		action = s.action
 		if err == nil && bound.until != nil {
 			err = s.source().checkUntil(bound.until, applied && !res.Unchanged, res)
 			if err != nil {
@@ -51,7 +51,7 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 	}
 }
 
-// isPermanent reports whether waiting does not help, because the action says so or the connection is lost.
+// isPermanent reports whether waiting does not help, because the action says so or the host stays lost.
 func isPermanent(err error) bool {
 	var failure interface{ Permanent() bool }
 	return errors.As(err, &failure) && failure.Permanent() || isLostContact(err)
@@ -126,7 +126,7 @@ func (s *stepRun) checkUntil(until *language.Expression, changed bool, res Resul
 // succeed ends a step whose last Check has found nothing left to change.
 func (s *stepRun) succeed(ctx context.Context, applied bool, res Result) {
 	// After a retry, nobody knows whether one of the failed tries has changed something.
-	appliedInVain := applied && s.attempt == 1
+	appliedInVain := applied && s.attempt == 1 && s.cutChanges == 0
 	status, e := StatusOK, Event{Kind: StepOK, Done: res.Done, Attempt: s.attempt, Void: appliedInVain}
 	if applied && !res.Unchanged {
 		removed, warnings := s.removeOldRuns(ctx)
@@ -147,7 +147,7 @@ func (s *stepRun) doubtAboutProblems(ctx context.Context, res Result) error {
 	if len(res.Findings)+len(res.Warnings) == 0 {
 		return nil
 	}
-	return s.checkContact(ctx, s.machine())
+	return s.requireContact(ctx, s.machine())
 }
 
 // longestTimeout keeps a sum of waits from overflowing.

@@ -17,7 +17,7 @@ func (s *stepRun) watched(ctx context.Context, step *PlannedStep, guards []Attem
 	var ownErr error
 	hasRun := false
 	// Like the lock, the record is no change of the host, so the commands that keep it are not logged.
-	changed, err := step.spec.Watch(s.collectWarnings(ctx), s.h.conn, step.ID, guards, func() {
+	changed, err := step.spec.Watch(s.collectWarnings(ctx), s.patient(s.h), step.ID, guards, func() {
 		hasRun, ownErr = true, do()
 	})
 	for _, name := range changed {
@@ -30,22 +30,30 @@ func (s *stepRun) watched(ctx context.Context, step *PlannedStep, guards []Attem
 	if ownErr != nil {
 		return ownErr
 	}
-	return err
+	return s.markLostContact(ctx, err)
 }
 
-// watchedTry is [stepRun.checkAndApply] under a watch. That does not count towards the timeout of the step.
-func (s *stepRun) watchedTry(ctx context.Context, action Action) (applied bool, res Result, err error) {
+// watchedTry is [stepRun.checkAndApply] for the step's action under a watch, which also covers the repetitions after
+// a lost connection. The watch does not count towards the timeout of the step.
+func (s *stepRun) watchedTry(ctx context.Context) (applied bool, res Result, err error) {
 	step, guards := s.step, []Attempt(nil)
 	switch {
 	case s.step.original.isUndo():
 		step, guards = s.step.original.step, s.step.original.guards
-	case s.step.spec.Watch != nil && s.step.spec.effect(action) != Reads && !s.inFinally():
+	case s.step.spec.Watch != nil && s.step.spec.effect(s.action) != Reads && !s.inFinally():
 		guards = s.guardsAmong(s.h.applied)
 	}
-	err = s.watched(ctx, step, guards, func() (err error) {
-		applied, res, err = s.checkAndApply(ctx, action)
+	try := func() (err error) {
+		if s.wasCutOff && !s.wasApplied() { // The action may have drawn conclusions from requests that have failed.
+			if s.action, err = s.newAction(); err != nil {
+				return err
+			}
+			s.recallFirstState(ctx, s.action)
+		}
+		applied, res, err = s.checkAndApply(ctx, s.action)
 		return err
-	})
+	}
+	err = s.watched(ctx, step, guards, func() error { return s.tryDespiteCuts(ctx, try) })
 	return applied, res, err
 }
 

@@ -49,7 +49,7 @@ faults examples '^TestExamplesKilled$' ./cmd/acceptance/customizing
 faults rotations '^TestRotationKilled$' ./cmd/acceptance/cas
 faults steps '^TestFailureAnywhere$' ./cmd/acceptance/renewal
 faults crash '^TestCrash' ./cmd/acceptance/...
-faults cuts '^(TestConnectionLost|TestNetworkPause|TestSudoRevoked|TestTrapNoRoom|TestTrapKubeadmEnds)$|^TestTrapsRefused$/^clock' ./cmd/acceptance/renewal
+faults cuts '^(TestConnectionLost|TestNetworkPause|TestReconnect.*|TestSudoRevoked|TestTrapNoRoom|TestTrapKubeadmEnds)$|^TestTrapsRefused$/^clock' ./cmd/acceptance/renewal
 faults attacks '^TestHomesRace$' ./actions/undo
 on_lab crash '^(TestDeadMansSwitch|TestConnectionLostMidway)$/^controller'
 on_lab cuts '^TestConnectionLostMidway$/^(node|kubelet)'

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -65,6 +66,7 @@ type Group struct {
 const (
 	DefaultConnectTimeout = 10 * time.Second
 	DefaultKeepAlive      = 15 * time.Second
+	DefaultReconnect      = 2 * time.Minute
 	DefaultCommandTimeout = 10 * time.Minute
 )
 
@@ -81,6 +83,7 @@ type SSH struct {
 	ConnectTimeout *Duration `yaml:"connect_timeout" examples:"[30s]" doc:"the time limit for each of connecting, the SSH handshake and the first response; 10s"`
 	KeepAlive      *Duration `yaml:"keepalive" examples:"[15s]" doc:"the interval of keepalive probes, three of which must fail to close the connection; 15s, 0 for never"`
 	CommandTimeout *Duration `yaml:"command_timeout" examples:"[20m]" doc:"the time limit for one command; the step's timeout or 10m, 0 for none"`
+	Reconnect      *Duration `yaml:"reconnect" examples:"[10m]" doc:"how long a run tries to get a lost connection back; 2m, 0s for not at all"`
 }
 
 // ParseInventory parses an inventory, and returns all errors together; see [Diagnostics.Err].
@@ -260,6 +263,7 @@ func (s SSH) override(narrow SSH) SSH {
 	if narrow.KeepAlive != nil {
 		s.KeepAlive = narrow.KeepAlive
 	}
+	s.Reconnect = cmp.Or(narrow.Reconnect, s.Reconnect)
 	if narrow.CommandTimeout != nil {
 		s.CommandTimeout = narrow.CommandTimeout
 	}

@@ -202,6 +202,8 @@ var happened = map[engine.Kind]struct {
 	engine.StepFailed:      {"failed", bad},
 	engine.StepReverted:    {"rolled back", minor},
 	engine.RevertFailed:    {"could not be rolled back", bad},
+	engine.ConnectionLost:  {"lost its connection", minor},
+	engine.Reconnected:     {"was reconnected", none},
 	engine.LockLost:        {"lost its lock", bad},
 	engine.Interrupted:     {"interrupted", minor},
 	engine.Notified:        {"sent a message", none},

@@ -26,7 +26,7 @@ type RepairRun struct {
 // RepairRunSpec describes the action repair-run.
 func RepairRunSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &RepairRun{} },
+		New:     func(w engine.Workspace) engine.Action { return &RepairRun{Run: w.Run} },
 		Effect:  engine.Prepares,
 		Verb:    "clean up",
 		Object:  "file",

@@ -139,7 +139,7 @@ func (n *entry) write(w io.Writer, user string, s Style) {
 		return
 	}
 	subject := strings.TrimSpace(cmp.Or(e.Host, "run") + " " + e.Step + place(e.On))
-	givesReason := e.Error != "" || word == notRun || e.Kind == engine.Interrupted || e.Kind == engine.LockTakenOver
+	givesReason := e.Error != "" || word == notRun || slices.Contains([]engine.Kind{engine.Interrupted, engine.LockTakenOver, engine.Reconnected}, e.Kind)
 	if givesReason {
 		word += ":"
 	}

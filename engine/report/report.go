@@ -70,7 +70,7 @@ type shownProgress struct {
 // inBrief reports whether Progress shows events of a kind with Brief.
 func inBrief(k engine.Kind) bool {
 	switch k {
-	case engine.RunStarted, engine.LockLost, engine.StepFailed, engine.StepReverted, engine.RevertFailed:
+	case engine.RunStarted, engine.ConnectionLost, engine.Reconnected, engine.LockLost, engine.StepFailed, engine.StepReverted, engine.RevertFailed:
 		return true
 	}
 	return false
@@ -133,6 +133,10 @@ func wordsFor(e engine.Event) (color, word, detail string) {
 		return red, "locked", e.Error
 	case engine.LockTakenOver:
 		return yellow, "lock taken over", e.Message
+	case engine.ConnectionLost:
+		return yellow, "disconnected", e.Error + "; " + e.Message
+	case engine.Reconnected:
+		return green, "reconnected", e.Message
 	case engine.LockLost:
 		return red, "lock lost", e.Error
 	case engine.StepOK:

@@ -8,6 +8,10 @@ package contract
 
 import "context"
 
+// RepairAction names the engine.Applier that cleans up after a change that was cut off. Without arguments, it does so for
+// the run of its workspace. The engine applies it after a reconnection, before it repeats the change.
+const RepairAction = "repair-run"
+
 // Rehearser is an action that can tell before its turn that it would fail, for a reason that Check does not look for.
 // A run finds that out by trying, so it usually does not ask.
 type Rehearser[Probe any] interface {

@@ -325,6 +325,9 @@ docs/development/failures.md:
     sources: []
 
   # Connections and sudo
+  - case: A connection is cut during a run.
+    tests: [cmd/acceptance/renewal TestConnectionLost, cmd/acceptance/renewal TestReconnectStopsAfterASecondController]
+    sources: []
   - case: A host accepts connections, and never answers.
     tests: [engine/host TestHostStopsWhileConnecting]
     sources: []

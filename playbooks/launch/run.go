@@ -79,6 +79,7 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 
 	r.Log = j.cluster.runs().Log(plan.Run.ID)
 	log.close(r)
+	j.addQuestionAfterLoss(r, plan)
 	return r, nil
 }
 

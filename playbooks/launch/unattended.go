@@ -3,6 +3,7 @@ package launch
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -56,6 +57,9 @@ func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (
 // runIfDue checks the cluster, and starts a run if one is due and may begin. tried is the job that the result is
 // about: this one, or the recovery that has taken its place.
 func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job, err error) {
+	if r, err := j.resumeAfterLoss(ctx, ctl); r != nil || err != nil {
+		return r, j, err
+	}
 	m := mode{dryRun: true, unattended: true}
 	plan, err := j.compile("", m)
 	if err != nil {
@@ -130,6 +134,8 @@ func (j *Job) mayRun(ctx context.Context, plan *engine.Plan, rep *engine.Report)
 		return Postponed, nil
 	}
 	locks, _ := j.readLocks(ctx, rep.Order) // The run would find out, too, but each try would leave a log.
+	isOfResumedRun := func(_ string, lock engine.Lock) bool { return j.earlier.includes(lock.Run) }
+	maps.DeleteFunc(locks, isOfResumedRun) // Its host may not have heard yet that it has ended.
 	if err := living(locks); err != nil {
 		return Busy, err
 	}

@@ -4,14 +4,12 @@ package renewal_test
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,107 +18,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
-
-// cutter forwards connections, and closes all of them after a number of bytes; 0 means
-// never.
-type cutter struct {
-	net.Listener
-	to string
-
-	mu    sync.Mutex
-	left  int           // bytes; negative when everything passes
-	pause time.Duration // instead of the cut, once
-	seen  int
-	conns []net.Conn
-}
-
-func newCutter(t *testing.T, to string) *cutter {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	c := &cutter{Listener: l, to: to, left: -1}
-	go func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return // closed
-			}
-			go c.pass(conn)
-		}
-	}()
-	t.Cleanup(func() {
-		l.Close()
-		c.cut()
-	})
-	return c
-}
-
-func (c *cutter) pass(a net.Conn) {
-	b, err := net.Dial("tcp", c.to)
-	if err != nil {
-		a.Close()
-		return
-	}
-	c.mu.Lock()
-	c.conns = append(c.conns, a, b)
-	dead := c.left == 0
-	c.mu.Unlock()
-	if dead {
-		a.Close()
-		b.Close()
-		return
-	}
-	go func() { _, _ = io.Copy(counted{a, c}, b); a.Close() }()
-	_, _ = io.Copy(counted{b, c}, a)
-	b.Close()
-}
-
-// counted is a connection whose bytes are counted.
-type counted struct {
-	net.Conn
-	c *cutter
-}
-
-func (w counted) Write(p []byte) (int, error) {
-	w.c.mu.Lock()
-	w.c.seen += len(p)
-	n := len(p)
-	if w.c.left >= 0 && n > w.c.left && w.c.pause > 0 {
-		time.Sleep(w.c.pause) // with the lock: nothing passes either way
-		w.c.left, w.c.pause = -1, 0
-	}
-	if w.c.left >= 0 {
-		n = min(n, w.c.left)
-		w.c.left -= n
-	}
-	w.c.mu.Unlock()
-	if n > 0 {
-		if _, err := w.Conn.Write(p[:n]); err != nil {
-			return 0, err
-		}
-	}
-	if n < len(p) {
-		w.c.cut()
-		return n, io.ErrClosedPipe
-	}
-	return n, nil
-}
-
-func (c *cutter) cut() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, conn := range c.conns {
-		conn.Close()
-	}
-	c.conns = nil
-}
-
-// after allows that many bytes and then nothing more; -1 allows all.
-func (c *cutter) after(bytes int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.left, c.seen = bytes, 0
-}
 
 // behind connects to the machine through a cutter.
 func behind(t *testing.T, m clitest.Machine) (clitest.Machine, *cutter) {
@@ -142,8 +39,16 @@ func behind(t *testing.T, m clitest.Machine) (clitest.Machine, *cutter) {
 	return m, c
 }
 
-// TestConnectionLost closes the connection after many different numbers of bytes. Afterwards resume
-// must end with a renewed node, and rollback with a restored one.
+// setSSH adds a setting, such as "reconnect: 0s", to the inventory of a machine.
+func setSSH(t *testing.T, m clitest.Machine, setting string) {
+	t.Helper()
+	text, err := os.ReadFile(m.Flags[1])
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(m.Flags[1], []byte(strings.Replace(string(text), "ssh: {", "ssh: {"+setting+", ", 1)), 0o600))
+}
+
+// TestConnectionLost cuts the connection after many different numbers of bytes, and the run must renew the node all the
+// same. Without ssh.reconnect, resume must end with a renewed node, and rollback with a restored one.
 func TestConnectionLost(t *testing.T) {
 	t.Parallel()
 	fresh := clitest.DueMaster(t, "1.34.3")
@@ -153,14 +58,53 @@ func TestConnectionLost(t *testing.T) {
 		pieces = 40
 	}
 	for i := 1; i <= pieces; i++ {
+		at := total*i/(pieces+1) + i
+		for _, how := range []cutKind{reset, unheard} {
+			t.Run(fmt.Sprintf("%d of %d, %s", i, pieces, how), func(t *testing.T) {
+				t.Parallel()
+				m, c := behind(t, clitest.Remote(t, fresh.Copy(t)))
+				c.after(at, how)
+				requireSurvives(t, m)
+			})
+		}
+		if isInSample := i%8 == 2; !isInSample {
+			continue
+		}
 		for _, cure := range []string{"resume", "rollback"} {
-			at := total*i/(pieces+1) + i
-			t.Run(fmt.Sprintf("%d bytes, %s", at, cure), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%d of %d, %s", i, pieces, cure), func(t *testing.T) {
 				t.Parallel()
 				cutAt(t, fresh, at, cure)
 			})
 		}
 	}
+}
+
+// requireSurvives requires that a renewal loses its connection, and leaves what an uninterrupted one does. That includes
+// all that a rollback needs.
+func requireSurvives(t *testing.T, m clitest.Machine) {
+	t.Helper()
+	old, before := clitest.Certificates(t, m.Tree), clitest.Snapshot(t, m.Tree)
+	code, stdout, stderr := m.Run(t, "run", "renew")
+	require.Zero(t, code, stderr)
+	require.Contains(t, stderr, "node is back")
+	require.Regexp(t, `renewed +11 certificates`, stdout)
+	requireRenewed(t, m.Tree, old, before)
+	requireSound(t, m)
+	requireUnlocked(t, m)
+
+	code, stderr = continueRun(t, m, "rollback", clitest.IdleFlags("rollback")...)
+	require.Zero(t, code, stderr)
+	require.Equal(t, before, clitest.Snapshot(t, m.Tree))
+}
+
+// continueRun resumes the first run of a machine, or rolls it back.
+func continueRun(t *testing.T, m clitest.Machine, command string, flags ...string) (code int, stderr string) {
+	t.Helper()
+	runs, err := filepath.Glob(filepath.Join(m.RunDir, "[0-9]*"))
+	require.NoError(t, err)
+	args := []string{command, filepath.Base(runs[0]), "--yes", "--run-dir", m.RunDir, "--ssh-config", "none"}
+	code, _, stderr = clitest.Certbook(t, append(args, flags...)...)
+	return code, stderr
 }
 
 // traffic returns the number of bytes that a renewal sends and receives.
@@ -178,60 +122,44 @@ func traffic(t *testing.T, fresh kubeadm.Tree) int {
 func cutAt(t *testing.T, fresh kubeadm.Tree, at int, cure string) {
 	m, c := behind(t, clitest.Remote(t, fresh.Copy(t)))
 	old, before := clitest.Certificates(t, m.Tree), clitest.Snapshot(t, m.Tree)
-	c.after(at)
+	setSSH(t, m, "reconnect: 0s")
+	c.after(at, reset)
 	code, _, _ := m.Run(t, "run", "renew")
 	require.Contains(t, []int{1, 5}, code)
 	runs, err := filepath.Glob(filepath.Join(m.RunDir, "[0-9]*"))
 	require.NoError(t, err)
 	require.Len(t, runs, 1)
-	c.after(-1)
 	resumeOrRollBack(t, m, filepath.Base(runs[0]), cure, old, before)
 }
 
-// TestNetworkPause stops all traffic with a host for a while, as when a node is paused or the
-// network fails. A short pause does no harm. After a long one the connection is given up,
-// and resume or rollback repairs what the host did in the meantime.
+// TestNetworkPause stops all traffic with a host for a while, as when a node is paused or the network fails. The
+// connection outlasts a short pause, and is replaced after a long one.
 func TestNetworkPause(t *testing.T) {
 	t.Parallel()
 	fresh := clitest.DueMaster(t, "1.34.3")
 	total := traffic(t, fresh)
-	pause := func(t *testing.T, keepalive string, d time.Duration, at int) (m clitest.Machine, code int, stderr string) {
-		m, c := behind(t, clitest.Remote(t, fresh.Copy(t)))
-		text, err := os.ReadFile(m.Flags[1])
-		require.NoError(t, err)
-		text = []byte(strings.Replace(string(text), "ssh: {", "ssh: {keepalive: "+keepalive+", ", 1))
-		require.NoError(t, os.WriteFile(m.Flags[1], text, 0o600))
-		c.after(at)
-		c.mu.Lock()
-		c.pause = d
-		c.mu.Unlock()
-		code, _, stderr = m.Run(t, "run", "renew")
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		require.Zero(t, c.pause, "there was a pause")
-		return m, code, stderr
-	}
-	long, keepalive, parts, cures := 10*time.Second, "2s", []int{2}, []string{"resume"}
+	long, keepalive, parts := 10*time.Second, "2s", []int{2}
 	if os.Getenv("FAULTS") == "all" {
-		long, keepalive, parts, cures = time.Minute, "15s", []int{1, 2, 3}, []string{"resume", "rollback"} // 15s is the default
+		long, keepalive, parts = 70*time.Second, "15s", []int{1, 2, 3} // 15s is the default
 	}
 	t.Run("short", func(t *testing.T) {
 		t.Parallel()
-		_, code, stderr := pause(t, "15s", 2*time.Second, total/2)
+		m, c := behind(t, clitest.Remote(t, fresh.Copy(t)))
+		c.pauseAfter(total/2, 2*time.Second)
+		code, _, stderr := m.Run(t, "run", "renew")
 		require.Zero(t, code, stderr)
+		require.NotContains(t, stderr, "was lost")
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		require.Greater(t, c.seen, total/2, "there was a pause")
 	})
 	for _, part := range parts {
-		for _, cure := range cures {
-			t.Run(fmt.Sprintf("%d of 4, %s", part, cure), func(t *testing.T) {
-				t.Parallel()
-				old, before := clitest.Certificates(t, fresh), clitest.Snapshot(t, fresh)
-				m, code, stderr := pause(t, keepalive, long, total*part/4)
-				require.Contains(t, []int{1, 5}, code, stderr)
-				runs, err := filepath.Glob(filepath.Join(m.RunDir, "[0-9]*"))
-				require.NoError(t, err)
-				require.Len(t, runs, 1)
-				resumeOrRollBack(t, m, filepath.Base(runs[0]), cure, old, before)
-			})
-		}
+		t.Run(fmt.Sprintf("%d of 4", part), func(t *testing.T) {
+			t.Parallel()
+			m, c := behind(t, clitest.Remote(t, fresh.Copy(t)))
+			setSSH(t, m, "keepalive: "+keepalive)
+			c.pauseAfter(total*part/4, long)
+			requireSurvives(t, m)
+		})
 	}
 }

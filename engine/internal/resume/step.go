@@ -73,7 +73,7 @@ type History struct {
 	Applied bool
 	// Uncertain is set if nobody saw the step's last change end, or its last undo succeed.
 	Uncertain bool
-	// Losses says how many attempts in a row have lost their connection or lock at this step.
+	// Losses says how often in a row the connection or the lock was lost at this step.
 	Losses int
 
 	Reverted  bool

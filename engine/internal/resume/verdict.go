@@ -111,6 +111,15 @@ func withAnswer(verdict Verdict, s Step, a answer) (_ Verdict, accepted bool) {
 	return verdict, false // The state of the host says whether a change is done.
 }
 
+// MayRepeat reports whether a resumed run would repeat a step without asking, if the connection was lost while the step
+// was acting. A run that has reconnected does the same. isApplied and losses are as in [History].
+func MayRepeat(definition Definition, isApplied bool, losses int) bool {
+	cutOff := History{Reached: true, Uncertain: true, Applied: isApplied, Losses: losses, Times: Times{IntentAt: 1}}
+	step := Step{Definition: definition, History: cutOff}
+	p := NewProgress(HostPlay{Steps: []Step{step}}, nil)
+	return !p.mustAsk(step, p.verdictFromHistory(step))
+}
+
 // mustAsk reports whether only the user may decide about a step that would otherwise get a verdict.
 func (p *Progress) mustAsk(s Step, verdict Verdict) bool {
 	mayLoseWork := verdict == Skip && isPartlyUndone(s)

@@ -70,7 +70,7 @@ func (v *View) Emit(e engine.Event) {
 		v.step = max(v.step, cells(e.Step))
 	case engine.StepIntent:
 		h.note, h.until = "changing "+subjects(e.Changes), time.Time{}
-	case engine.StepWaiting:
+	case engine.StepWaiting, engine.ConnectionLost, engine.Reconnected:
 		h.note, h.until = e.Message, e.Until
 	case engine.StepRetry:
 		h.note, h.until = e.Message+": "+e.Error, time.Time{}

@@ -1,0 +1,65 @@
+package engine
+
+import (
+	"context"
+	"time"
+)
+
+// patientHost is a host that repeats each request that a lost connection has cut off. It serves where there is no try
+// to repeat: for looking ahead, for the record of a command's files, and for reading another host than the step's own.
+type patientHost struct {
+	Host
+	s     *stepRun
+	state *hostState
+}
+
+func (s *stepRun) patient(h *hostState) Host { return patientHost{h.conn, s, h} }
+
+// patiently makes one request.
+func patiently[T any](ctx context.Context, p patientHost, request func() (T, error)) (answer T, err error) {
+	losses := p.state.contact.losses.Load()
+	err = p.s.despiteCuts(ctx, p.state, p.s.reconnectTime(p.state), func() (err error) {
+		answer, err = request()
+		return err
+	})
+	if hasWaited := p.state.contact.losses.Load() != losses; hasWaited && p.state != p.s.h {
+		p.s.hasWaitedForPeer.Store(true)
+	}
+	if lost, isLost := err.(lostContactError); isLost && p.state != p.s.h { //nolint:errorlint // Nothing has wrapped it.
+		return answer, lost.error // The step has not lost its own host.
+	}
+	return answer, err
+}
+
+func (p patientHost) Now(ctx context.Context) (time.Time, error) {
+	return patiently(ctx, p, func() (time.Time, error) { return p.Host.Now(ctx) })
+}
+
+func (p patientHost) ReadFiles(ctx context.Context, patterns ...string) ([]File, error) {
+	return patiently(ctx, p, func() ([]File, error) { return p.Host.ReadFiles(ctx, patterns...) })
+}
+
+func (p patientHost) ReadSecret(ctx context.Context, path string) ([]byte, error) {
+	return patiently(ctx, p, func() ([]byte, error) { return p.Host.ReadSecret(ctx, path) })
+}
+
+func (p patientHost) PublicKeys(ctx context.Context, paths ...string) (map[string][]byte, error) {
+	return patiently(ctx, p, func() (map[string][]byte, error) { return p.Host.PublicKeys(ctx, paths...) })
+}
+
+func (p patientHost) Handshake(ctx context.Context, address, serverName string) ([][]byte, error) {
+	return patiently(ctx, p, func() ([][]byte, error) { return p.Host.Handshake(ctx, address, serverName) })
+}
+
+func (p patientHost) Get(ctx context.Context, url string) (Response, error) {
+	return patiently(ctx, p, func() (Response, error) { return p.Host.Get(ctx, url) })
+}
+
+func (p patientHost) Query(ctx context.Context, c Command) (Output, error) {
+	return patiently(ctx, p, func() (Output, error) { return p.Host.Query(ctx, c) })
+}
+
+// Exec is only reached by Certbook's own records, whose commands are safe to repeat.
+func (p patientHost) Exec(ctx context.Context, c Command) (Output, error) {
+	return patiently(ctx, p, func() (Output, error) { return p.Host.Exec(ctx, c) })
+}

@@ -1,0 +1,229 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"certbook/schema/display"
+)
+
+// This file gets a lost connection and its lock back. A run does so when it next needs the host.
+// run_repeat.go says what is repeated then, and run_lost_contact.go what happens if the host stays away.
+
+const (
+	firstReconnectPause   = time.Second
+	longestReconnectPause = 8 * time.Second // Firewalls such as ufw block an address that connects more often.
+	lastReconnectTime     = 5 * time.Second // An attempt that begins at the end of the wait may take this long.
+)
+
+// reconnector is a Machine that can replace its connection. The package host describes these methods.
+type reconnector interface {
+	Lost() error
+	Reconnect(ctx context.Context) (mayRetry bool, err error)
+	EndLockSession(ctx context.Context, run string) error
+}
+
+// contact is how a run stands with a host. The steps of other hosts use it too, if they run there or read it.
+type contact struct {
+	reconnecting sync.Mutex
+	losses       atomic.Int32          // The run has begun to reconnect so often.
+	givenUp      atomic.Pointer[error] // It says why the run no longer tries, and is nil until then.
+}
+
+// giveUp makes the loss of a host final, and returns the error for all who need that host.
+func (c *contact) giveUp(reason error) error {
+	reason = lostContactError{reason}
+	c.givenUp.Store(&reason)
+	return reason
+}
+
+// hostLock is the lock of a host, which is held through another session after each reconnection.
+type hostLock struct {
+	holder  Holder
+	session atomic.Pointer[Held]
+}
+
+func (l *hostLock) held() Held { return *l.session.Load() }
+
+// errLockChanged says that a run cannot prove that it has had a host to itself.
+var errLockChanged = display.Errorf("its lock is no longer that of this run, so another run may have worked there")
+
+// reconnectTime returns ssh.reconnect of a host.
+func (x *execution) reconnectTime(h *hostState) time.Duration { return x.plan.Hosts[h.name].reconnect }
+
+// mayReconnect reports whether the run would try to get a host back. A plan or a check never does.
+func (x *execution) mayReconnect(h *hostState) bool {
+	if x.plan.Run.Plan {
+		return false
+	}
+	_, isAble := h.conn.(reconnector)
+	return isAble && x.reconnectTime(h) > 0 && h.contact.givenUp.Load() == nil
+}
+
+// lostConnection returns an error if the connection to a host is known to have ended.
+func (h *hostState) lostConnection() error {
+	conn, ok := h.conn.(reconnector)
+	if !ok {
+		return nil
+	}
+	if reason := conn.Lost(); reason != nil {
+		return display.Errorf("the connection to %s was lost: %w", h.name, reason)
+	}
+	return nil
+}
+
+// knownLoss returns an error if the connection or the lock of a host is lost. It usually needs no request for that.
+func (h *hostState) knownLoss(ctx context.Context) error {
+	if h.lock != nil {
+		if err := h.lock.held().Check(ctx); err != nil && ctx.Err() == nil {
+			return cmp.Or(h.lostConnection(), display.Errorf("the connection to %s was lost: %w", h.name, err))
+		}
+	}
+	return h.lostConnection()
+}
+
+// watchContact returns a function that reports whether the host was lost since now, although the run can reconnect.
+func (x *execution) watchContact(ctx context.Context, h *hostState) (wasCut func() bool) {
+	before := h.contact.losses.Load()
+	return func() bool {
+		isLost := x.mayReconnect(h) && h.knownLoss(ctx) != nil
+		return isLost || h.contact.losses.Load() != before
+	}
+}
+
+// regainContact reconnects to a host if that is needed and allowed. It returns an error if the run has given up.
+func (x *execution) regainContact(ctx context.Context, h *hostState, patience time.Duration) error {
+	h.contact.reconnecting.Lock()
+	defer h.contact.reconnecting.Unlock()
+	if reason := h.contact.givenUp.Load(); reason != nil {
+		return *reason
+	}
+	if !x.mayReconnect(h) || ctx.Err() != nil {
+		return nil
+	}
+	loss := h.knownLoss(ctx)
+	if loss == nil {
+		return nil
+	}
+	h.contact.losses.Add(1)
+	stop := x.Stop
+	if x.halted(ctx) { // What is left of such a run, such as finally, gets one attempt.
+		patience, stop = 0, nil
+	}
+	began := x.Now()
+	intention := display.Message("trying to reconnect for up to %s", display.Duration(max(patience, lastReconnectTime)))
+	x.emit(Event{Kind: ConnectionLost, Host: h.name, Error: loss.Error(), Message: intention, Until: began.Add(patience).UTC()})
+
+	waiting, cancel := untilInterrupted(ctx, stop)
+	defer cancel()
+	err := x.keepReconnecting(waiting, h, began.Add(patience))
+	took := x.Now().Sub(began)
+	switch {
+	case err == nil:
+		back := display.Message("%s is back after %s", h.name, display.Duration(took))
+		x.emit(Event{Kind: Reconnected, Host: h.name, Message: back, Millis: took.Milliseconds()})
+		return nil
+	case waiting.Err() != nil:
+		return h.contact.giveUp(display.Errorf("the connection to %s was lost, and the wait for it was interrupted", h.name))
+	case errors.Is(err, errLockChanged):
+		return h.contact.giveUp(display.Errorf("%s can be reached again, but %w; nothing more is changed there", h.name, err))
+	}
+	return h.contact.giveUp(display.Errorf("the connection to %s was lost, and Certbook gave up after %s: %w",
+		h.name, display.Duration(took), err))
+}
+
+// untilInterrupted returns a context that ends when stop is closed or ctx is cancelled. It outlasts the deadline of ctx,
+// because that belongs to the request that has met the loss.
+func untilInterrupted(ctx context.Context, stop <-chan struct{}) (context.Context, context.CancelFunc) {
+	waiting, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	forget := context.AfterFunc(ctx, func() {
+		if errors.Is(context.Cause(ctx), context.Canceled) {
+			cancel()
+		}
+	})
+	go func() {
+		defer forget()
+		select {
+		case <-stop:
+			cancel()
+		case <-waiting.Done():
+		}
+	}()
+	return waiting, cancel
+}
+
+// keepReconnecting tries at least once, and then until the deadline. It returns the error of the last attempt.
+func (x *execution) keepReconnecting(ctx context.Context, h *hostState, deadline time.Time) error {
+	conn := h.conn.(reconnector)
+	for pause := firstReconnectPause; ; pause = min(2*pause, longestReconnectPause) {
+		limit := max(deadline.Sub(x.Now()), lastReconnectTime)
+		attempt, cancel := context.WithTimeoutCause(ctx, limit, display.Errorf("the host does not answer"))
+		mayRetry, err := conn.Reconnect(attempt)
+		cancel()
+		if err == nil && h.lock != nil {
+			err = takeLockBack(ctx, h)
+			mayRetry = !errors.Is(err, errLockChanged)
+		}
+		left := deadline.Sub(x.Now())
+		triesAgain := err != nil && mayRetry && left > 0 && x.Sleep(ctx, min(pause, left)) == nil
+		if !triesAgain {
+			return err
+		}
+	}
+}
+
+// takeLockBack locks a host again, if its lock still names this run. Any other run would have written its own name there,
+// and emptied the file at its end. Whoever takes a lock first ends the commands that were started under it.
+func takeLockBack(ctx context.Context, h *hostState) error {
+	holder := h.lock.holder
+	if err := h.conn.(reconnector).EndLockSession(ctx, holder.Run); err != nil {
+		return err
+	}
+	wasOwn := false
+	held, err := h.conn.Lock(ctx, holder, func(left Lock) error {
+		if wasOwn = left.Run == holder.Run; !wasOwn {
+			return errLockChanged
+		}
+		return nil
+	})
+	locked, isLocked := errors.AsType[*LockedError](err)
+	switch {
+	case isLocked && locked.Lock.Run != holder.Run:
+		return display.Errorf("%w: it is locked by %s", errLockChanged, locked.Lock)
+	case err != nil:
+		return err
+	case !wasOwn:
+		_ = held.Release(ctx) // If this fails, the next run takes the lock over, because it records no change.
+		return errLockChanged
+	}
+	h.lock.session.Store(&held)
+	return nil
+}
+
+// endDeadSession frees a lock that is only held because its host has not heard that the connection is gone. It reports
+// whether it has. Only the controller of a run can know that.
+func (x *execution) endDeadSession(ctx context.Context, h *hostState, lockErr error) bool {
+	locked, isLocked := errors.AsType[*LockedError](lockErr)
+	conn, isAble := h.conn.(reconnector)
+	if !isLocked || !isAble || locked.Lock.Owner != x.Lock.Owner {
+		return false
+	}
+	run := locked.Lock.Run
+	isDead := x.Lock.isRelated(run) || x.Lock.CanResume(run)
+	if run == x.plan.Run.ID { // Without a loss, the inventory lists the machine twice.
+		isDead = h.contact.losses.Load() > 0
+	}
+	return isDead && conn.EndLockSession(ctx, run) == nil
+}
+
+// timeToUnlock returns how long the end of a run waits for a host. The report of a failure must not be held up.
+func (x *execution) timeToUnlock(h *hostState) time.Duration {
+	if x.anyFailed {
+		return 0
+	}
+	return x.reconnectTime(h)
+}
