@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -15,7 +17,7 @@ import (
 
 // keyFindings reports private keys that could not be read and, if no renewal follows, those that rotations have left behind.
 func (a *CheckExpiry) keyFindings(ctx context.Context, p engine.Probe, host *reading, found []kube.Found) ([]engine.Finding, error) {
-	var findings []engine.Finding
+	findings := unknownKeys(found)
 	if host.publicKeysErr != nil {
 		findings = append(findings, engine.Finding{
 			Code: codes.PartiallyExamined,
@@ -35,4 +37,25 @@ func (a *CheckExpiry) keyFindings(ctx context.Context, p engine.Probe, host *rea
 		return nil, err
 	}
 	return slices.Concat(findings, stranded, forgotten), nil
+}
+
+// unknownKeys reports the certificates whose type of key this program does not know.
+func unknownKeys(found []kube.Found) []engine.Finding {
+	var names []string
+	for _, f := range found {
+		isInUse := f.Leaf() != nil && !f.Unused && !f.IsCopy()
+		if isInUse && handshake.HasUnknownKey(f.Leaf()) {
+			names = append(names, f.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	subject := strings.Join(names, ", ")
+	return []engine.Finding{{
+		Code:    codes.PartiallyExamined,
+		Subject: subject,
+		What:    display.Message("these certificates have keys of an unknown type, which are not checked: %s", subject),
+		Cure:    display.Message("check and renew them with the program that has made them"),
+	}}
 }

@@ -7,7 +7,9 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
+	"certbook/engine"
 )
 
 // suggestedEntry has the keys of an entry of other_certificates that can be read from a host.
@@ -49,7 +51,7 @@ func (a *CheckExpiry) entryFor(layout kube.Layout, f kube.Found) string {
 
 // keyBeside returns the usual place of a certificate's private key, or "" if its own file has that.
 func keyBeside(layout kube.Layout, file string) string {
-	if own, _ := layout.File(file); strings.Contains(string(own.Data), "PRIVATE KEY") {
+	if own, _ := layout.File(file); othercerts.HoldsPrivateKey(engine.File(own)) {
 		return ""
 	}
 	stem := strings.TrimSuffix(file, path.Ext(file))

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"certbook/actions/internal/model/catalog"
-	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 
@@ -26,20 +25,12 @@ func Warnings(l Layout, found []Found) []string {
 	if l.Kubelet.Embedded {
 		warn("%s %s", l.Kubelet.Kubeconfig, l.Kubelet.NotRotated())
 	}
-	var unchecked []string
 	for _, f := range found {
-		if f.needsExamination() && handshake.HasUnknownKey(f.Leaf()) {
-			unchecked = append(unchecked, f.Name)
-		}
 		// A CA keeps its name when it is rotated or signed again, and its file then has both versions on purpose.
 		isOtherCA := func(c *x509.Certificate) bool { return c.Subject.CommonName != f.Leaf().Subject.CommonName }
 		if f.isOriginalCA() && !certificate.IsChain(f.Chain) && slices.ContainsFunc(f.Chain, isOtherCA) {
 			warn("%s has %d certificates: all are trusted, and kubeadm signs with the first one", f.Path, len(f.Chain))
 		}
-	}
-	if len(unchecked) > 0 {
-		list = append(list, display.Message("the keys of these certificates are not checked, because Certbook does not know "+
-			"their type: %s; renew them with the program that has made them", strings.Join(unchecked, ", ")))
 	}
 	return list
 }

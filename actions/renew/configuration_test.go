@@ -102,3 +102,13 @@ func TestGivenConfiguration(t *testing.T) {
 	_, err := (&RenewCerts{Before: schema.Duration(30 * nodetest.Day), Config: "/none"}).Check(t.Context(), n)
 	require.ErrorContains(t, err, "config: this host has no file /none", "a plan says so")
 }
+
+func TestDeletedNodeIsWhyKubeadmReadsNoConfiguration(t *testing.T) {
+	n, _ := nodetest.Serving(t)
+	n.API = map[string]string{kube.NodePath("m1"): `{"items":[]}`}
+	layout, err := node.Survey(t.Context(), n)
+	require.NoError(t, err)
+	said := configurationWarning(t.Context(), n, hostFacts{layout: layout}, kube.RenewOutput{Fallback: true})
+	require.Contains(t, said, "the deleted Node m1")
+	require.NotContains(t, said, "kubeadm-config")
+}

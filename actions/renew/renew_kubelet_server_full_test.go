@@ -3,7 +3,9 @@
 package renew
 
 import (
+	"errors"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -90,4 +92,15 @@ func TestRenewKubeletServerWithoutNewPair(t *testing.T) {
 	require.NoFileExists(t, at("/down"))
 	require.NoError(t, a.Revert(t.Context(), h))
 	require.Equal(t, "restart\nrestart\n", nodetest.Text(t, at("/restarts")), "it serves its old one already")
+}
+
+func TestErrorOfAKubeletIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	h, at := ownKubelet(t, time.Now().AddDate(0, 0, 5), true)
+	nodetest.Put(t, at("/usr/bin/systemctl"), strings.Replace(systemctlScript, "rm -f down", "touch down", 1), 0o755)
+	a := kubeletServer()
+	a.Wait = schema.Duration(time.Second)
+	both := errors.Join(a.Apply(t.Context(), h), a.Revert(t.Context(), h))
+	require.ErrorIs(t, both, errStillDown)
+	require.Equal(t, 1, strings.Count(both.Error(), "kubelet is failed"), both)
 }

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -225,6 +226,9 @@ func (a *RenewCerts) whyCannotSign(ca kube.Found, publicKeys map[string][]byte, 
 	case now.Before(leaf.NotBefore):
 		return display.Message("CA %s is not valid before %s, and cannot sign until then; "+
 			"correct the clock if it is wrong now, or run 'certbook run extend-ca' if the clock was wrong then", ca.Name, date(leaf.NotBefore))
+	case handshake.HasUnknownKey(leaf):
+		return display.Message("CA %s has a key of an unknown type, so Certbook cannot verify what it signs; "+
+			"renew with kubeadm itself", ca.Name)
 	case !signsElsewhere && !bytes.Equal(publicKeys[ca.KeyPath], leaf.RawSubjectPublicKeyInfo):
 		return fmt.Sprintf("CA %s: the key %s does not match the certificate %s", ca.Name, ca.KeyPath, ca.Path)
 	}

@@ -69,12 +69,12 @@ plays:
 	require.FileExists(t, filepath.Join(dir, "third"))
 }
 
-// TestPruneOnFullDisks prunes a host that has no byte left, with the run directory elsewhere and on that disk.
+// TestPruneOnFullDisks prunes a host that has no byte left, with the run directory elsewhere, on that disk, or missing.
 func TestPruneOnFullDisks(t *testing.T) {
-	for _, isOnSameDisk := range []bool{false, true} {
+	for _, c := range []struct{ isOnSameDisk, isMissing bool }{{false, false}, {true, false}, {true, true}} {
 		root, runs := t.TempDir(), t.TempDir()
 		clitest.MountTmpfs(t, root, "size=20m,mode=700")
-		if isOnSameDisk {
+		if c.isOnSameDisk {
 			runs = filepath.Join(root, "runs")
 		}
 		backups := filepath.Join(root, "var/backups/certbook")
@@ -87,6 +87,9 @@ func TestPruneOnFullDisks(t *testing.T) {
 		for range 2 {
 			code, _, stderr := clitest.Certbook(t, append([]string{"run", playbook}, flags...)...)
 			require.Zero(t, code, stderr)
+		}
+		if c.isMissing {
+			require.NoError(t, os.RemoveAll(runs))
 		}
 		require.Error(t, os.WriteFile(filepath.Join(root, "filler"), make([]byte, 20<<20), 0o600))
 

@@ -229,7 +229,7 @@ func (c *Certificate) checkFiles(key []byte) error {
 	if handshake.LacksKey(key, c.Leaf()) {
 		return c.wrongKey()
 	}
-	if hasKeyToo := c.Kind == kube.KindPKI && holdsPrivateKey(c.file); hasKeyToo {
+	if hasKeyToo := c.Kind == kube.KindPKI && HoldsPrivateKey(c.file); hasKeyToo {
 		return refuse(display.Message("it also contains a private key, which its new version would lack"),
 			display.Message("remove key from its entry, or the private key from this file"))
 	}
@@ -245,7 +245,7 @@ func (c *Certificate) checkFiles(key []byte) error {
 	if _, reason := chainIn([]engine.File{c.copy}, c.entry.CACopy); reason != "" {
 		return refuse(display.Message("%s cannot be read: %s", c.entry.CACopy, reason), display.Message("correct ca_copy in its entry"))
 	}
-	if holdsPrivateKey(c.copy) {
+	if HoldsPrivateKey(c.copy) {
 		return refuse(display.Message("%s also contains a private key", c.entry.CACopy), display.Message("correct ca_copy in its entry"))
 	}
 	return nil
@@ -254,8 +254,8 @@ func (c *Certificate) checkFiles(key []byte) error {
 // minKeySize is less than any private key takes as PEM, and more than a host removes from a file otherwise.
 const minKeySize = 100
 
-// holdsPrivateKey reports whether the host has left a private key out of what it has sent.
-func holdsPrivateKey(f engine.File) bool { return f.Size-int64(len(f.Data)) >= minKeySize }
+// HoldsPrivateKey reports whether the host has left a private key out of what it has sent.
+func HoldsPrivateKey(f engine.File) bool { return f.Size-int64(len(f.Data)) >= minKeySize }
 
 func (c *Certificate) wrongKey() error {
 	c.Fault = kube.OtherKey

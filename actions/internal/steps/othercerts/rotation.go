@@ -80,7 +80,7 @@ func Suggestion(layout kube.Layout, files []string) string {
 func suggestedKeys(layout kube.Layout, f kube.Found) []string {
 	keys := []string{"file: " + yamlText(f.Path)}
 	file, _ := layout.File(f.Path)
-	hasOwnKey := f.Kind == kube.KindKubeconfig || path.Ext(f.Path) == ".conf" || holdsPrivateKey(engine.File(file))
+	hasOwnKey := f.Kind == kube.KindKubeconfig || path.Ext(f.Path) == ".conf" || HoldsPrivateKey(engine.File(file))
 	if !hasOwnKey {
 		keys = append(keys, "key: "+yamlText(likelyKey(layout, f.Path)))
 	}
