@@ -4,8 +4,6 @@ import (
 	"errors"
 	"slices"
 	"time"
-
-	"certbook/internal/contract"
 )
 
 // loggedOperation is the state that the events of an operation add up to. An operation is a run together
@@ -26,8 +24,6 @@ type loggedOperation struct {
 	// These have, by play, the hosts on which the play has changed something and all of its steps have finished.
 	playDone      map[string][]string // Its finally has succeeded too. This is Past.Done.
 	finallyFailed map[string][]string // Something in its finally has failed. This is Past.Ended.
-
-	failedStarts []contract.FailedStart
 
 	// See Activity for these.
 	outputs  []LoggedOutputs

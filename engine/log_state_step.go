@@ -149,7 +149,6 @@ func (s *loggedStep) addWrittenFile(e Event) {
 // endStep folds the event with which a step gets its result.
 func (op *loggedOperation) endStep(s *loggedStep, e Event) {
 	op.endChange(s, e)
-	op.addFailedStarts(e)
 	if e.Kind != StepFailed || op.sawApplyEnd(s, e) {
 		s.uncertain = false
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"certbook/engine/internal/resume"
-	"certbook/internal/contract"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -26,8 +25,6 @@ type earlierAttempts struct {
 	findings map[string][]actionFinding // by host: those of the steps that this run leaves out
 	due      map[string]time.Time       // by host
 	finished []string                   // hosts that some play leaves out; an earlier attempt may have left them locked
-
-	failedStarts []contract.FailedStart
 
 	questions     []question // commands that may or may not have had their effect
 	unusedAnswers []string   // values of --done and --again that apply to no step
@@ -80,7 +77,6 @@ func (p *Plan) Remaining(before Past) *Plan {
 		excluded:      resultsByHost{},
 		findings:      map[string][]actionFinding{},
 		due:           map[string]time.Time{},
-		failedStarts:  before.state().failedStarts,
 		unusedAnswers: decisions.UnusedAnswers,
 	}
 	for name, h := range before.state().hosts {

@@ -75,7 +75,7 @@ func (v stepView) SoFar() (took time.Duration, changes []Change) {
 
 func (v stepView) Resumed() contract.Past {
 	earlier := &v.s.plan.past
-	past := contract.Past{Operation: v.s.plan.Run.Operation, FailedStarts: v.failedStartsElsewhere()}
+	past := contract.Past{Operation: v.s.plan.Run.Operation}
 	for key, step := range earlier.steps {
 		switch {
 		case key.Host != v.s.h.name:

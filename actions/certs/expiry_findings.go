@@ -246,7 +246,7 @@ func (a *CheckExpiry) unmanagedFindings(layout kube.Layout, unmanaged []kube.Fou
 		fix := advice.Manual(cure)
 		if entry := a.entryFor(layout, f); entry != "" {
 			fix = advice.Manual(display.Message("if it is still needed, add this entry to other_certificates in the vars of "+
-				"the inventory or an overlay, and each renewal includes it: %s", entry))
+				"the inventory or an overlay; each renewal then includes it, but only restarts what the entry names: %s", entry))
 		}
 		if layout.EtcdDir().Has(f.Path) {
 			fix = advice.Run(advice.SystemdEtcd)

@@ -42,6 +42,8 @@ func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Con
 	case older != "":
 		return &engine.Change{Subject: m.Component, From: older, To: "restarted", Why: why, Cost: a.cost(ctx, p, c, m, newest),
 			Before: map[string]string{"container": newest.ID, "started": newest.StartedAt.Format(time.RFC3339Nano)}}, nil, nil
+	case !restarted && a.isStillFailing(ctx, p, m):
+		return &engine.Change{Subject: m.Component, From: "not healthy", To: "restarted"}, nil, nil
 	case a.Force && !restarted && !a.following:
 		return &engine.Change{Subject: m.Component, From: "running", To: "restarted", Why: display.Message("forced"), Cost: a.cost(ctx, p, c, m, newest),
 			Before: map[string]string{"container": newest.ID}}, nil, nil
@@ -58,6 +60,13 @@ func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Con
 		return nil, done, nil
 	}
 	return nil, nil, nil
+}
+
+// isStillFailing reports whether a rollback finds the component unhealthy that has failed the step. One that keeps
+// exiting is newer than the restored files, so its age does not tell.
+func (a *RestartContainer) isStillFailing(ctx context.Context, p engine.Probe, m kube.Manifest) bool {
+	hasFailed := a.following && a.notStarted == m.Component
+	return hasFailed && m.HealthURL() != "" && node.HealthProblem(ctx, p, nil, m.HealthURL()) != ""
 }
 
 // expiring says that kube-apiserver's in-memory certificate would expire before the next

@@ -42,6 +42,7 @@ type RestartContainer struct {
 	drained         bool              // the API server was stopped before its etcd, and must still come up
 	noQuorum        bool              // Apply has given up, because etcd cannot get a quorum
 	notRunning      []string          // the components that had no process at the last Check
+	notStarted      string            // the component for which the step has waited in vain
 	node            startinputs.Node  // what the last Check has read
 	losesKeys       error             // why a repair leaves the restart of the API server to the user, or nil
 	awaitedReloads  []string          // the components that have had their time to reload a certificate
@@ -396,6 +397,7 @@ func (a *RestartContainer) restart(ctx context.Context, h engine.Host, c node.Co
 	}
 	for _, m := range stopped {
 		if err := a.awaitNew(ctx, h, c, layout, m, a.restarted[m.Component]); err != nil {
+			a.notStarted = m.Component
 			return false, startup.NotStarted(m.Component, aboutComponent(m.Component, err))
 		}
 		a.outages.end(m.Component)

@@ -47,7 +47,7 @@ type View[Probe, Action, Change any] interface {
 	Retry() (attempts int, delay, maxDelay time.Duration)
 
 	// NoteChangedInputs tells the run which inputs of a process have changed since its start. If a step then fails with
-	// a [StartError] for that process, the log has them, and a resumed run finds them in [Past.FailedStarts].
+	// a [StartError] for that process, the log has them, and later runs find them with [FailedStarts].
 	NoteChangedInputs(process string, inputs []string)
 
 	// WasApplied reports whether the step has begun a change that is not verified yet, in this run or in one that it
@@ -75,24 +75,7 @@ type Past struct {
 	Operation  string   // It is the ID of the first attempt.
 	Done       []string // These steps do not run again.
 	RolledBack []string
-
-	FailedStarts []FailedStart // Unlike the other fields, this is about the other hosts.
 }
-
-// FailedStart is a process that did not start again after some of its inputs had changed.
-type FailedStart struct {
-	Host, Process string
-	Inputs        []string
-}
-
-// StartError is the error of a step because a process has not started, or has not become healthy.
-type StartError struct {
-	Process string
-	Err     error
-}
-
-func (e *StartError) Error() string { return e.Err.Error() }
-func (e *StartError) Unwrap() error { return e.Err }
 
 // Viewer is a Probe or a Host that belongs to a run.
 type Viewer[Probe, Action, Change any] interface {

@@ -158,7 +158,7 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 		ctl.Alter(runner)
 	}
 
-	r := newResult(runner.Run(ctx, plan, origin), origin)
+	r := newResult(runner.Run(j.withFailedStarts(ctx), plan, origin), origin)
 	if end == nil { // The caller has removed Notify with Control.Alter, or has made the run a dry run.
 		end = &conclusion{check: j.checkAfterRun(ctx, r, m, ctl)}
 	}

@@ -32,19 +32,25 @@ func TestResumeLearnsFromAFailedStart(t *testing.T) {
 	working := nodetest.Text(t, kubeconfig)
 	nodetest.Put(t, kubeconfig, regexp.MustCompile(`key-data: .*`).ReplaceAllString(working, "key-data: AAAA"), 0o600)
 	own := filepath.Join(t.TempDir(), "own.yaml")
-	nodetest.Put(t, own, `{version: 1, name: own, plays: [{name: own, hosts: masters, serial: 1, on_failure: stop, steps: [
+	nodetest.Put(t, own, `{version: 1, name: own, plays: [{name: own, hosts: masters, serial: 1, steps: [
   {id: restart, action: restart-container, with: {components: [kube-controller-manager], force: true, wait: 8s}}]}]}`, 0o600)
-	s.Ends(5, "run", own, "--yes")
+	require.Contains(t, s.Ends(5, "run", own, "--yes"), "could not be rolled back", "the component is still down")
 
 	nodetest.Put(t, kubeconfig, working, 0o600)
 	code, _, refused := clitest.Certbook(t, "resume", "--yes", "--run-dir", s.Runs)
 	require.NotZero(t, code)
 	require.Contains(t, refused, "certbook: m3: restart: kube-controller-manager would not start again, "+
 		"because it has failed to start on m1 after a change of /etc/site.yaml")
+	for _, command := range [][]string{{"plan", own, "--run-dir", s.Runs}, {"run", own, "--yes", "--break-lock", "--limit", "m3"}} {
+		require.Contains(t, s.Ends(1, command...), "it has failed to start on m1")
+	}
 	advised := regexp.MustCompile(`begins at the first step: certbook (.*)`).FindStringSubmatch(refused)
 	require.NotNil(t, advised, refused)
 	code, _, _ = clitest.Certbook(t, append(advice.Words(advised[1]).List(), "--yes")...)
 	require.Zero(t, code)
+
+	nodetest.Put(t, s.Dir+"/m3/etc/site.yaml", siteConfig+" # a later edit", 0o600)
+	s.Ends(0, "plan", own, "--run-dir", s.Runs)
 }
 
 // inPKI runs a script in the certificates directory of m1.

@@ -9,7 +9,7 @@
 //   - An input that is missing or invalid refuses the restart.
 //   - An input that has only changed is a warning, unless the run has changed it.
 //   - A changed encryption config refuses the restart, unless the API server has loaded it.
-//   - In a resumed run, so does a changed input with which the process has failed to start on another host.
+//   - So does a changed input with which the process has failed to start on another host.
 //   - What cannot be determined is no reason to refuse.
 //   - An operator can overrule each refusal by its ID.
 //

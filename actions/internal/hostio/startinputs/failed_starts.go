@@ -6,10 +6,11 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/inrun"
+	"certbook/internal/contract"
 	"certbook/schema/display"
 )
 
-// examineFailedStarts tells the run which inputs have changed. It refuses the restart if an earlier attempt has seen the
+// examineFailedStarts tells the run which inputs have changed. It refuses the restart if an earlier run has seen the
 // process fail on another host after a change of the same input.
 //
 // The contents are not compared, because the files of two hosts may differ and still have the same mistake.
@@ -21,9 +22,11 @@ func (p *process) examineFailedStarts(ctx context.Context) {
 	run := inrun.Of(p.probe)
 	run.NoteChangedInputs(p.name, changed)
 	isUnchangedHere := func(input string) bool { return !slices.Contains(changed, input) }
-	for _, failed := range run.Resumed().FailedStarts {
+	host, _ := run.Entry()
+	for _, failed := range contract.FailedStarts(ctx) {
 		same := slices.DeleteFunc(slices.Clone(failed.Inputs), isUnchangedHere)
-		if failed.Process != p.name || len(same) == 0 {
+		hasStartedSince := p.started.After(failed.Time) // What has changed here is then a later edit.
+		if failed.Host == host || failed.Process != p.name || hasStartedSince || len(same) == 0 {
 			continue
 		}
 		p.refuse(ctx, obstacle{

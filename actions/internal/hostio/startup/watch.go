@@ -178,7 +178,7 @@ func IsBlocked(err error) bool {
 	return ok
 }
 
-// NotStarted marks the error of a wait for a process, so that a resumed run knows what has failed to start. The error
+// NotStarted marks the error of a wait for a process, so that a later run knows what has failed to start. The error
 // stays as it is if it is nil, or already blames a process that this one needs.
 func NotStarted(process string, err error) error {
 	if err == nil || errors.As(err, new(*contract.StartError)) {
