@@ -235,7 +235,10 @@ func (o *commandOutput) Write(p []byte) (int, error) {
 		current := o.expected[0]
 		at := bytes.Index(text, current.mark)
 		if at < 0 { // The last bytes may be the beginning of the marker, so they are held back.
-			at = max(0, len(text)-len(current.mark)+1)
+			at = bytes.LastIndexByte(text, current.mark[0])
+			if at < 0 || !bytes.HasPrefix(current.mark, text[at:]) {
+				at = len(text)
+			}
 		}
 		if _, err := current.dst.Write(text[:at]); err != nil {
 			return 0, err

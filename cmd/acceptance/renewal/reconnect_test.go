@@ -123,11 +123,19 @@ func TestReconnectRepeatsAfterTheFirstCopyHasEnded(t *testing.T) {
 				f.write("open", "")
 				require.Zero(t, run.Ends(t))
 				require.Len(t, f.read("ends"), 1)
-				require.Regexp(t, `(?s)the connection to m1 was lost.* for up to 1m.*m1 is back`, run.Errors.String())
+				require.Regexp(t, `(?s)the connection to m1 was lost.* for up to 60s.*m1 is back`, run.Errors.String())
 				require.NotContains(t, run.Errors.String(), "lock lost")
 			})
 		}
 	}
+}
+
+func TestAQueryThatTimesOutShowsItsLastOutput(t *testing.T) {
+	f := newFarHosts(t, "1m", playOnM1(strings.Replace(blocksQuery, "action:", "timeout: 5s, action:", 1)))
+	f.write("block", "echo blocked; exec sleep 300")
+	run := f.run("--yes")
+	require.Equal(t, 1, run.Ends(t))
+	require.Contains(t, run.Errors.String(), "its last output: blocked")
 }
 
 func TestReconnectToAnIdleHost(t *testing.T) {
