@@ -51,15 +51,17 @@ func (j *Job) resumptionAfterLoss(ctx context.Context) *Job {
 	if !faults.hasLoss || faults.hasOther {
 		return nil
 	}
-	locks, _ := j.readLocks(ctx, faults.locksLeft)
-	isAwayOrTaken := func(host string) bool { return !op.Owns(locks[host].Run) }
-	if slices.ContainsFunc(faults.locksLeft, isAwayOrTaken) {
-		return nil
-	}
 	quiet := j.cluster.opt
 	quiet.Notices = io.Discard
 	resumed, err := j.cluster.with(quiet).Resume(ctx, op.Last().ID)
 	if err != nil { // The documents have changed, for example.
+		return nil
+	}
+	isFinished := func(host string) bool { return !slices.Contains(resumed.earlier.done.Unfinished(), host) }
+	halfDone := slices.DeleteFunc(faults.locksLeft, isFinished)
+	locks, _ := j.readLocks(ctx, halfDone)
+	isAwayOrTaken := func(host string) bool { return !op.Owns(locks[host].Run) }
+	if slices.ContainsFunc(halfDone, isAwayOrTaken) {
 		return nil
 	}
 	resumed.earlier.isResumedByHand = false
@@ -87,7 +89,7 @@ func essentials(in engine.Invocation) []string {
 
 // faults is what has gone wrong in a run, and in those that it has resumed.
 type faults struct {
-	hasLoss   bool // It has lost a host, or could not reach one.
+	hasLoss   bool // A step has failed because its host was lost.
 	hasOther  bool
 	locksLeft []string // It has had to leave its lock on these hosts.
 }
@@ -100,7 +102,7 @@ func faultsOf(run *history.Run) (f faults) {
 			f.locksLeft = append(f.locksLeft, e.Host)
 		case e.Kind == engine.LockTakenOver:
 			f.locksLeft = slices.DeleteFunc(f.locksLeft, func(host string) bool { return host == e.Host })
-		case e.Kind == engine.StepFailed && e.Lost, e.Kind == engine.HostUnreachable:
+		case e.Kind == engine.StepFailed && e.Lost:
 			f.hasLoss = true
 		case e.Kind == engine.StepFailed, e.Kind == engine.RevertFailed && !e.Kept, e.Kind == engine.Interrupted:
 			f.hasOther = true
