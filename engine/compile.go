@@ -156,6 +156,7 @@ func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*hooks.
 		placed:   placed,
 		plan: &Plan{
 			Name:      playbook.Name.Value,
+			BasedOn:   playbook.BasedOn.Value,
 			Run:       c.Run,
 			Warnings:  slices.Clone(playbook.Warnings),
 			Documents: c.documentHashes(playbook),

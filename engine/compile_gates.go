@@ -57,6 +57,9 @@ func (s *PlannedStep) isGate(precedesChanges bool) bool {
 	return s.spec.IsGate(s.written.With) && (precedesChanges || s.asks())
 }
 
+// isBuiltIn reports whether the step is Certbook's and not the site's, even if it stands in a copy of its playbook.
+func (s *PlannedStep) isBuiltIn() bool { return isShipped(s.pos) || s.written.IsCopied }
+
 // asks reports whether the step is a gate that puts a question to the user.
 func (s *PlannedStep) asks() bool { return s.spec.IsGate != nil && s.spec.Effect == Waits }
 
@@ -81,7 +84,7 @@ func (p *Plan) markLookups() {
 	isOnlyForGates := map[string]bool{} // by the ID of each step that a later one reads
 	for _, step := range slices.Backward(slices.Collect(p.allSteps)) {
 		isHarmless := !step.changesSomeHost() && step.spec.Effect != Prepares
-		step.isLookup = isOnlyForGates[step.documentID] && isHarmless && !isShipped(step.pos) && !step.placed.Opens()
+		step.isLookup = isOnlyForGates[step.documentID] && isHarmless && !step.isBuiltIn() && !step.placed.Opens()
 		for _, id := range step.stepsRead() {
 			soFar, isRead := isOnlyForGates[id]
 			isOnlyForGates[id] = (soFar || !isRead) && (step.guarding != notAGate || step.isLookup)
@@ -102,7 +105,7 @@ func (s *PlannedStep) stepsRead() (ids []string) {
 // markSurveys marks the built-in steps that also run on a host which is held back, because other hosts depend on them.
 // These are the checks before the playbook's first change, and the plays that only decide something for all hosts.
 func (p *Plan) markSurveys() {
-	isBuiltInChange := func(step PlannedStep) bool { return isShipped(step.pos) && step.mayChange() && !step.takesLock() }
+	isBuiltInChange := func(step PlannedStep) bool { return step.isBuiltIn() && step.mayChange() && !step.takesLock() }
 	isPerHost := func(step PlannedStep) bool { return !step.Once }
 	isBeforeChanges := true
 	for _, play := range p.Plays {
@@ -111,7 +114,7 @@ func (p *Plan) markSurveys() {
 		isForAllHosts := !changes && !slices.ContainsFunc(play.Steps, isPerHost)
 		for i := range play.Steps {
 			step := &play.Steps[i]
-			step.isSurvey = (isBeforeChanges || isForAllHosts) && isShipped(step.pos) && step.placed == nil
+			step.isSurvey = (isBeforeChanges || isForAllHosts) && step.isBuiltIn() && step.placed == nil
 		}
 	}
 }
@@ -120,7 +123,7 @@ func (p *Plan) markSurveys() {
 func (p *Plan) GateWarnings() (warnings []string) {
 	for i, play := range p.Plays {
 		for _, gate := range play.Steps {
-			if !gate.spec.Postpones || gate.guarding != restOfPlay || isShipped(gate.pos) {
+			if !gate.spec.Postpones || gate.guarding != restOfPlay || gate.isBuiltIn() {
 				continue
 			}
 			if later := firstUnguardedPlay(p.Plays[i+1:], play.Hosts()); later != "" {
@@ -157,7 +160,7 @@ func firstUnguardedPlay(plays []PlannedPlay, hosts []string) string {
 // guardsLaterPlays reports whether the play changes nothing, and has a gate of the user that guards the later plays.
 func (p PlannedPlay) guardsLaterPlays() bool {
 	isSuchGate := func(step PlannedStep) bool {
-		return step.guarding == restOfRun && step.placed == nil && !isShipped(step.pos)
+		return step.guarding == restOfRun && step.placed == nil && !step.isBuiltIn()
 	}
 	changesHost := func(step PlannedStep) bool { return step.changesSomeHost() }
 	return slices.ContainsFunc(p.Steps, isSuchGate) && !slices.ContainsFunc(p.Steps, changesHost)

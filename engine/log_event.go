@@ -148,7 +148,8 @@ type PreviousRun struct {
 type Invocation struct {
 	HostChoice
 
-	Playbook  string   `json:"playbook"` // name or file
+	Playbook  string   `json:"playbook"`           // name or file
+	BasedOn   string   `json:"based_on,omitempty"` // the built-in playbook that it is, or is a copy of
 	Inventory string   `json:"inventory,omitempty"`
 	Overlays  []string `json:"overlays,omitempty"`
 	Vars      []string `json:"vars,omitempty"` // files

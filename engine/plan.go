@@ -38,6 +38,7 @@ func (r RunInfo) values() map[string]any {
 // Every run executes a Plan. The dry run that users call a plan ('certbook plan') is a run with Run.Plan set.
 type Plan struct {
 	Name          string // of the playbook
+	BasedOn       string // the built-in playbook that it is, or is a copy of; may be ""
 	Run           RunInfo
 	Plays         []PlannedPlay
 	Hosts         map[string]PlannedHost // every host of the inventory

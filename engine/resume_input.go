@@ -82,7 +82,7 @@ func (s *PlannedStep) definition(host string) resume.Definition {
 		Idempotent:       bound.repeat == RepeatChecks,
 		ActsEachTime:     bound.repeat == RepeatActs,
 		RestartsEachTime: bound.restartsEachTime,
-		IsRoutine:        s.placed != nil || isShipped(s.pos),
+		IsRoutine:        s.placed != nil || s.isBuiltIn(),
 		Once:             s.Once,
 		OnOtherMachine:   s.On != "",
 		MayFail:          s.Warns,

@@ -89,14 +89,14 @@ func (x *execution) isHalfDone(host string, play PlannedPlay) bool {
 // passesGate reports whether the step is a gate that holds nothing back, because of [Runner.PassGates]. Certbook's
 // own gates are never passed: what follows the wait for an external CA cannot be planned without its certificates.
 func (s *stepRun) passesGate() bool {
-	return s.PassGates && s.plan.Run.Plan && s.step.guarding != notAGate && !isShipped(s.step.pos)
+	return s.PassGates && s.plan.Run.Plan && s.step.guarding != notAGate && !s.step.isBuiltIn()
 }
 
 // postponeInstead turns the error of a gate that waits for a person into a postponement, if the run must not end there:
 // a plan passes the gate, or a resumed run has to finish a host that is half done.
 func (s *stepRun) postponeInstead(res Result, err error) (Result, error) {
 	closed, waits := errors.AsType[*AttentionError](err)
-	isUsersGate := s.step.guarding != notAGate && !isShipped(s.step.pos) && !s.step.Warns
+	isUsersGate := s.step.guarding != notAGate && !s.step.isBuiltIn() && !s.step.Warns
 	if waits && isUsersGate && (s.passesGate() || s.hasHalfDoneHost()) {
 		return Result{Postponed: closed.What}, nil
 	}
@@ -107,7 +107,7 @@ func (s *stepRun) postponeInstead(res Result, err error) (Result, error) {
 // although no certificate is due. That is so in a forced renewal. [Report.Holds] would not count the gate otherwise.
 func (s *stepRun) withDueWork(ctx context.Context, res Result) Result {
 	seemsIdle := s.h.due.After(s.plan.Run.Started)
-	if res.Postponed == "" || !seemsIdle || s.step.guarding != restOfPlay || isShipped(s.step.pos) {
+	if res.Postponed == "" || !seemsIdle || s.step.guarding != restOfPlay || s.step.isBuiltIn() {
 		return res
 	}
 	f := s.newForesight(s.laterSteps())

@@ -54,7 +54,8 @@ type Holder struct {
 	Owner    string    `json:"owner"` // user@controller
 	Run      string    `json:"run"`
 	Playbook string    `json:"playbook"`
-	PID      int       `json:"pid"` // of the controller's process
+	BasedOn  string    `json:"based_on,omitempty"` // see [Plan]
+	PID      int       `json:"pid"`                // of the controller's process
 	Since    time.Time `json:"since"`
 	Undoes   string    `json:"undoes,omitempty"` // the run that this one rolls back
 	Changed  bool      `json:"changed"`          // the run has started to change the host
@@ -144,7 +145,8 @@ func (e *AbandonedError) Error() string {
 	if e.Lock.Undoes != "" {
 		fix = fmt.Sprintf("'certbook rollback %s'", e.Lock.Undoes)
 	}
-	return display.Message("locked by %s, which is no longer running (last seen %s ago); run %s on that controller and with the run directory of that run, or take over the lock with --break-lock", e.Lock, display.Duration(e.Lock.Silence()), fix)
+	return display.Message("locked by %s, which is no longer running (last seen %s ago); run %s on that controller and with the run directory of that run, or take over the lock with --break-lock; "+
+		"the cleanup of that run has not run, so first make sure that no node is still drained", e.Lock, display.Duration(e.Lock.Silence()), fix)
 }
 
 // Locking says in whose name a run locks its hosts, and which abandoned locks it takes
@@ -214,6 +216,7 @@ func (x *execution) lock(ctx context.Context) bool {
 		Owner:    x.Lock.Owner,
 		Run:      x.plan.Run.ID,
 		Playbook: x.plan.Name,
+		BasedOn:  x.plan.BasedOn,
 		PID:      x.Lock.PID,
 		Since:    x.Now().UTC().Truncate(time.Second),
 		Undoes:   x.undoes,

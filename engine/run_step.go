@@ -225,7 +225,9 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 	result.changes = slices.Concat(s.intent, e.Changes)
 	s.setResult(s.resultInOperation(result, res))
 
-	e.Guards = cmp.Or(e.Guards, string(s.step.guarding))
+	if hasPassedByItself := s.step.isBuiltIn() && status == StatusOK && res.Postponed == ""; !hasPassedByItself {
+		e.Guards = cmp.Or(e.Guards, string(s.step.guarding))
+	}
 	if res.Postponed != "" {
 		e.Message, e.Until = postponedPrefix+res.Postponed, res.Until
 		if s.step.placed.Opens() { // A resumed run passes a closed gate on to the next host in this step.
@@ -269,7 +271,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 
 		Status: status, Reason: e.Message,
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: res.Postponed,
-		Gate: s.step.guarding != notAGate || s.step.isLookup, guards: guarded(e.Guards), until: e.Until,
+		Gate: s.step.guarding != notAGate && e.Guards != "" || s.step.isLookup, guards: guarded(e.Guards), until: e.Until,
 		Changes: e.Changes, Done: e.Done, Warnings: res.Warnings, Printed: e.Printed,
 		SavesIn: s.savesIn, Removed: e.Removed,
 		Outputs: res.Outputs, public: res.Public,

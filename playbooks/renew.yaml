@@ -28,8 +28,8 @@
 # Steps 2 to 7 run on one node at a time. If a step fails, that node is rolled
 # back and the run ends. A second run changes nothing.
 #
-# docs/reference/variables.md lists the variables. To change a step, write an overlay;
-# do not copy this file. 'certbook playbooks' lists examples.
+# docs/reference/variables.md lists the variables. An overlay is easier to upgrade than a copy
+# of this file, but both are supported. 'certbook playbooks' lists examples of overlays.
 version: 1
 name: renew
 description: Renew the certificates that are due, one control-plane node at a time, and verify that the new ones are in use.

@@ -61,6 +61,8 @@ type Step struct {
 
 	TimeoutPos Pos // where a document sets Timeout; zero for the default
 
+	IsCopied bool // It was copied with the built-in playbook of based_on, and the site has not added it.
+
 	place *Place // set while the document is decoded, if the item is no step but a place
 }
 

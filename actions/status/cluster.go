@@ -124,9 +124,6 @@ func (c Cluster) findings(filter func([]engine.Finding) []engine.Finding) []prob
 			if lacksInventory := c.Inventory != "" && f.Advice.HasCommand() && f.Advice.Flags == ""; lacksInventory {
 				f = f.With(c.readerScope().Complete(f.Advice))
 			}
-			if withFiles := c.withSiteFiles(f.Advice); withFiles != f.Advice {
-				f = f.With(withFiles)
-			}
 			i := slices.IndexFunc(list, func(p problem) bool {
 				return p.What == f.What && c.fixOf(p.Finding) == c.fixOf(f)
 			})

@@ -73,7 +73,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		g.finish.Text, g.needsFix = display.Message("undo by hand what the rollback cannot undo, then say so"), false
 	case origin.Undoes != "" && wayOut.Set != "":
 		g.finish, g.needsFix = g.finish.With(wayOut.Set.List()...).After(wayOut.Text), false
-	case origin.Invocation.Playbook == rollbackPlaybook && gateRefused:
+	case origin.Invocation.Identity() == rollbackPlaybook && gateRefused:
 		g.instead = g.finish.With("health_gate=false").After(display.Message("or, if the run that you are rolling back has broken the cluster"))
 	case origin.Undoes == "" && errors.As(rep.Err, &mistake):
 		correction := display.Message("correct that step in its file, and start a new run")
@@ -204,13 +204,16 @@ func (s Stopped) newRun(scope advice.Scope) advice.Advice {
 		run.Text = display.Message("it cannot be resumed, because %s was edited; restore that file, or start a new run",
 			file)
 	}
+	if hasMissedCleanup := len(s.Attempts.MissedCleanups(s.Last().Cluster().Has)) > 0; hasMissedCleanup || s.Last().Finished.IsZero() {
+		run.Text = display.Message("%s (the cleanup of the old run has not run, so a node may still be drained)", run.Text)
+	}
 	run.BreakLock = true
 	return run
 }
 
 // again returns the command that starts a run once more, with some more variables.
 func again(in *engine.Invocation, scope advice.Scope, set ...string) advice.Advice {
-	earlier := advice.Run(in.Playbook, in.Set...)
+	earlier := advice.Run(in.Identity(), in.Set...)
 	earlier.Limit = in.Limit
 	return scope.Again(earlier, set...)
 }
@@ -260,7 +263,7 @@ func (g goal) overruling(assignment string, rep *engine.Report, origin engine.Or
 	return command.After(display.Message("or, if you are sure that the restarts are safe, overrule the refusal"))
 }
 
-func isOwnPlaybook(in *engine.Invocation) bool { return strings.ContainsAny(in.Playbook, "/.") }
+func isOwnPlaybook(in *engine.Invocation) bool { return strings.ContainsAny(in.Identity(), "/.") }
 
 // doneFlags returns --done for each step that a rollback has left, because it has no undo.
 func doneFlags(rep *engine.Report) (flags []string) {
@@ -281,13 +284,13 @@ func (g goal) isReachedBy(step advice.Step) bool {
 	}
 	isNew := func(assignment string) bool { return !slices.Contains(in.Set, assignment) }
 	isSameRun := advised.Limit == in.Limit && !slices.ContainsFunc(advised.Set.List(), isNew)
-	return advised.Runs(in.Playbook) && (isSameRun || step.Kind == advice.KindRoutine)
+	return advised.Runs(in.Identity()) && (isSameRun || step.Kind == advice.KindRoutine)
 }
 
 // isPartOfRepair reports whether nothing of the goal is left once the cluster is repaired.
 func (g goal) isPartOfRepair() bool {
 	origin := g.operation.Last().Origin
-	isRenewal := slices.Contains([]string{advice.Renew, advice.Recover}, origin.Invocation.Playbook)
+	isRenewal := slices.Contains([]string{advice.Renew, advice.Recover}, origin.Invocation.Identity())
 	return origin.Repair.HasCommand() || isRenewal && g.finish.Set == ""
 }
 
@@ -296,6 +299,6 @@ func (g goal) isPartOf(earlier Stopped) bool {
 	in, old := g.operation.Last().Origin.Invocation, earlier.Last().Origin.Invocation
 	addsTo := func(list, more []string) bool { return len(union(list, more...)) > len(list) }
 	hasNewSettings := addsTo(old.Overlays, in.Overlays) || addsTo(old.Vars, in.Vars) || addsTo(old.Set, in.Set)
-	isSameWork := g.needsFix && g.finish.Runs(old.Playbook) && in.Limit == old.Limit && !hasNewSettings
+	isSameWork := g.needsFix && g.finish.Runs(old.Identity()) && in.Limit == old.Limit && !hasNewSettings
 	return isSameWork && earlier.Halfway && earlier.Finish(advice.Scope{}).Verb == advice.VerbResume
 }

@@ -78,7 +78,7 @@ func (all records) lastRuns(runs history.Runs) []*history.Run {
 	last, isTaken := make([]*history.Run, len(all)), map[history.Key]bool{}
 	for _, r := range slices.Backward(runs) {
 		in := r.Origin.Invocation
-		if !countsForStatus(in) || in.Playbook == advice.CheckOnly {
+		if !countsForStatus(in) || in.Identity() == advice.CheckOnly {
 			continue
 		}
 		i := slices.IndexFunc(all, func(c Cluster) bool { return c.Run != nil && c.Run.ID == r.ID })
@@ -122,7 +122,9 @@ func (c Cluster) isForgotten(now time.Time) bool {
 }
 
 // countsForStatus reports whether a run says anything about the state of its cluster. Its invocation may be nil.
-func countsForStatus(in *engine.Invocation) bool { return in != nil && in.Playbook != access.Playbook }
+func countsForStatus(in *engine.Invocation) bool {
+	return in != nil && in.Identity() != access.Playbook
+}
 
 // hasMissed reports whether a run has ended since the last result without recording its own.
 func (c Cluster) hasMissed(r *history.Run) bool {

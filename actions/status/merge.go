@@ -35,12 +35,14 @@ func merge(known, seen Cluster, follows bool) Cluster {
 	if seen.Run == nil && known.runHasWaited() {
 		c.memory.WaitingRun = known.Run.ID
 	}
-	if seen.ByCheck { // A check knows nothing of maintenance windows.
+	remembersRun := !seen.memory.Site.AsOf.IsZero()
+	if seen.ByCheck && !remembersRun { // A check knows nothing of maintenance windows.
 		c.Postponed = union(known.Postponed, seen.Postponed...)
 	}
 	c.Faults = union(known.faultsAfter(seen), seen.Faults...)
-	if !seen.visit.isRenewal {
-		c.memory.Settings = cmp.Or(known.memory.Settings, seen.memory.Settings)
+	if !remembersRun {
+		c.memory.Site = known.memory.Site
+		c.memory.Settings = cmp.Or(seen.memory.Settings, known.memory.Settings)
 	}
 	c.memory.Sources, c.memory.files = sources, union(known.memory.files, seen.memory.files...)
 	c.memory.Log = known.memory.With(seen.memory.Log)

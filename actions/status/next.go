@@ -10,6 +10,7 @@ import (
 	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -18,22 +19,30 @@ import (
 
 // advise adds what the logs know about the cluster, and what to do. last is its newest run, or nil.
 func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *history.Run, flags string, now time.Time) {
+	site := c.proceduresAfter(runs)
+	if site.AsOf.After(c.Checked) { // A run was killed after the last advice.
+		c.memory.Advised = nil
+	}
+	c.memory.Site = site
 	c.SetUnfinished(open, flags)
 	circumstances := diagnosis.Circumstances{Scope: c.scope(), ScopeIsPartial: true}
 	if last != nil && history.KeyOf(last.Origin.Invocation) == c.key() {
-		in := *last.Origin.Invocation
-		in.Set = slices.DeleteFunc(slices.Clone(in.Set), threshold.IsSetBy)
-		c.memory.Choice, circumstances.Scope = in.HostChoice, ScopeOf(&in)
-		circumstances.Scope.Access, circumstances.Scope.RunDir = c.memory.Access, c.runDir
-		if c.memory.NameFromFlag || len(c.memory.files) == 0 { // A log does not say whether the name was typed.
-			circumstances.Scope.Cluster = c.Given
-		}
+		c.memory.Choice = last.Origin.Invocation.HostChoice
+		circumstances.Scope = c.scope()
+	}
+	if !c.memory.NameFromFlag && len(c.memory.files) > 0 { // A log does not say whether the name was typed.
+		circumstances.Scope.Cluster = ""
 	}
 	stopped, hasStopped := lastStopped(runs, open, c.Keys().Has)
 	if hasStopped {
 		circumstances.Stopped = stopped.forDiagnosis(circumstances.Scope)
 	}
-	c.Diagnose(circumstances)
+	forFixes := circumstances
+	forFixes.Scope.Without = c.memory.Without
+	if c.memory.Advised != nil || slices.ContainsFunc(site.Procedures, procedure.Procedure.HasSteps) {
+		c.rebuildFixes(forFixes.Scope) // Otherwise an earlier release has stored the flags in the findings alone.
+	}
+	c.Diagnose(forFixes)
 	for i, h := range c.Hosts { // Unfinished has the stopped runs.
 		c.Hosts[i] = withoutController(h)
 	}
@@ -45,7 +54,8 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	missesOperation := isOpen && !stored.IsForCluster && !stopped.Owns(stored.Run)
 	resumes := slices.ContainsFunc(stored.Steps, func(a advice.Advice) bool { return a.Verb == advice.VerbResume })
 	cannotResume := isOpen && (resumes || stopped.Owns(stored.Run)) && stopped.editedDocument() != ""
-	isOutdated := c.hasExpiredSinceCheck(now) || missesOperation || cannotResume
+	hasLostFile := slices.ContainsFunc(site.Pending, func(w procedure.Work) bool { return len(w.Gone()) > 0 })
+	isOutdated := c.hasExpiredSinceCheck(now) || missesOperation || cannotResume || hasLostFile
 	var steps []advice.Advice
 	switch {
 	case last != nil && last.Running:
@@ -54,24 +64,23 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	case isOpen:
 		steps = c.recommendFromLogs(stopped, circumstances, now)
 	default:
-		heldBack := c.heldBackGoal(runs, last, circumstances.Scope)
+		heldBack := c.heldBackGoal(runs, circumstances.Scope)
 		steps = c.choose(c.goalOfFindings(heldBack, circumstances.Scope, now), nil, circumstances.Scope)
+	}
+	if last == nil || !last.Running {
+		steps = c.withPending(steps, runs, circumstances.Scope)
 	}
 	c.Next = sentences(steps)
 }
 
-// heldBackGoal returns the goal of the last run, which may be nil, if that is still held back. Otherwise it is zero.
-// A timer that finds nothing to do has shown that the work is done, unless the run had a variable that asks for more.
-func (c Cluster) heldBackGoal(runs history.Runs, last *history.Run, scope advice.Scope) goal {
-	if last == nil {
-		return goal{}
+// heldBackGoal returns the goal of the newest work that is held back. It is zero if there is none.
+func (c Cluster) heldBackGoal(runs history.Runs, scope advice.Scope) goal {
+	for _, work := range slices.Backward(c.memory.Site.Pending) {
+		if !work.HasFailed {
+			return pendingGoal(work, runs, scope)
+		}
 	}
-	stopped := Stopped{Operation: runs.Operation(last)}
-	asksForMore := len(advice.Lasting(last.Origin.Invocation.Set, advice.ForWork, advice.ForRun)) > 0
-	if !stopped.isHeldBack() || len(c.Postponed) == 0 && !asksForMore {
-		return goal{}
-	}
-	return stopped.loggedGoal(scope).heldBackBy(stopped.lastReport())
+	return goal{}
 }
 
 // recommendFromLogs is [Cluster.Recommend] for an operation that was killed, or after which more has happened.
@@ -99,11 +108,12 @@ func (c Cluster) hasExpiredSinceCheck(now time.Time) bool {
 
 // repair returns the command that takes all steps of the route.
 func (c Cluster) repair(scope advice.Scope) advice.Advice {
-	repair := scope.Complete(advice.Advice{Verb: advice.VerbRepair})
+	scope.Without = c.memory.Without
+	repair := repairOf(c.route, scope)
 	i := slices.IndexFunc(c.route, isRepair)
-	// The stored advice knows more flags than the log.
-	if i >= 0 && c.route[i].Advice.Runs(advice.Renew, advice.Recover) {
-		repair.Flags = c.withSiteFiles(c.route[i].Advice).Flags
+	isOfEarlierRelease := c.memory.Advised == nil // Its findings know more flags than its logs.
+	if isOfEarlierRelease && repair.Verb == advice.VerbRepair && i >= 0 && c.route[i].Advice.Runs(advice.Renew, advice.Recover) {
+		repair.Flags = c.route[i].Advice.Flags
 	}
 	return repair
 }
@@ -147,6 +157,11 @@ func (c Cluster) fixOf(f engine.Finding) string {
 	hasNextCommand := len(c.Unfinished) > 0 || len(c.Next) > 0 && len(c.memory.Recommended.Steps)+len(c.Postponed) > 0
 	if (hasNextCommand || c.memory.isTaken) && (f.Waits || f.Advised().HasCommand()) {
 		return ""
+	}
+	isCause := func(other engine.Finding) bool { return other.Cure == f.Cure && !other.Own.HasCommand() }
+	hasCause := func(h overview.HostCheck) bool { return slices.ContainsFunc(h.Findings, isCause) }
+	if waitsForPerson := f.Own.HasCommand() && !f.Advised().HasCommand(); waitsForPerson && slices.ContainsFunc(c.Hosts, hasCause) {
+		return "" // The fix stands beside the problem that it is for.
 	}
 	return f.Cure
 }

@@ -66,7 +66,7 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 	c.Outcome = rep.Outcome
 	c.Postponed = report.HeldBack(rep)
 	c.visit = visit{started: rep.Run.Started, origin: originOfThreshold(in), partial: in.Limit != ""}
-	c.visit.isRenewal = in.Playbook == advice.Renew
+	c.visit.isRenewal = in.Identity() == advice.Renew
 	if rep.Err != nil {
 		c.Error, c.Waits = report.Failures(rep), rep.IsWaiting()
 	}
@@ -161,7 +161,7 @@ func observe(rep *engine.Report, host string, in *engine.Invocation, ended time.
 		case certs.Expiry:
 			seen.Master = identity.MasterOf(&out)
 		case certs.Proofs:
-			seen.OnlyFiles = in.Playbook == advice.CheckOnly && slices.Contains(in.Set, "verify_served=false")
+			seen.OnlyFiles = in.Identity() == advice.CheckOnly && slices.Contains(in.Set, "verify_served=false")
 		}
 	}
 	hasFailed := !rep.Run.Plan && rep.Outcome != engine.OutcomeOK && !rep.IsWaiting()
@@ -173,12 +173,12 @@ func observe(rep *engine.Report, host string, in *engine.Invocation, ended time.
 
 func originOfThreshold(in *engine.Invocation) threshold.Origin {
 	isSet := slices.ContainsFunc(in.Set, threshold.IsSetBy)
-	switch isCheck := in.Playbook == advice.CheckOnly; {
+	switch isCheck := in.Identity() == advice.CheckOnly; {
 	case isSet, isCheck && len(in.Overlays)+len(in.Vars) > 0:
 		return threshold.Flag
 	case isCheck:
 		return threshold.Check
-	case in.Playbook == advice.Renew, filepath.IsAbs(in.Playbook):
+	case in.Identity() == advice.Renew, filepath.IsAbs(in.Identity()):
 		return threshold.Renewal
 	}
 	return threshold.Other

@@ -42,7 +42,7 @@ func (c *Cluster) Recommend(
 // choose is the one function that decides what to recommend. It returns the command that finishes the goal, and one
 // alternative. If something has to be done before that command, that takes the place of the alternative.
 func (c Cluster) choose(g goal, before []advice.Step, scope advice.Scope) []advice.Advice {
-	repair := scope.Complete(advice.Advice{Verb: advice.VerbRepair}).After(display.Message("repair the cluster"))
+	repair := repairOf(before, scope).After(display.Message("repair the cluster"))
 	if g.finish.Verb == advice.VerbRepair {
 		repair = g.finish
 	}
@@ -76,8 +76,19 @@ func (c Cluster) choose(g goal, before []advice.Step, scope advice.Scope) []advi
 		return inOrder(before[0].Worded(), command)
 	case !g.isPartOfRepair():
 		return inOrder(repair, g.finish)
+	case repair.Verb != advice.VerbRepair:
+		return withoutZero(repair)
 	}
 	return orInstead(repair, before[0].Worded())
+}
+
+// repairOf returns the command that takes the steps of a route. If a repair would not follow the site's procedure, it
+// returns the first run among them.
+func repairOf(route []advice.Step, scope advice.Scope) advice.Advice {
+	if slices.ContainsFunc(route, advice.Step.NeedsOwnCommand) {
+		return route[slices.IndexFunc(route, advice.Step.IsAutomatic)].Advice
+	}
+	return scope.Complete(advice.Advice{Verb: advice.VerbRepair})
 }
 
 func orInstead(first, alternative advice.Advice) []advice.Advice {
@@ -118,7 +129,7 @@ func (c Cluster) stepsBefore(g goal, circumstances diagnosis.Circumstances) []ad
 	if circumstances.Stopped != nil {
 		stopped := *circumstances.Stopped
 		stopped.Obstacle = advice.Advice{} // It only repeats the error.
-		if last := g.operation.Last(); g.operation.Owns(stopped.Run) || stopped.Playbook == last.Origin.Playbook {
+		if last := g.operation.Last(); g.operation.Owns(stopped.Run) || stopped.Playbook == last.Origin.Invocation.Identity() {
 			stopped.Finish = advice.Resume(last.ID) // This marks the place of the goal in the route.
 		}
 		circumstances.Stopped = &stopped
@@ -173,13 +184,14 @@ func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advi
 		return []advice.Advice{advice.Reach(names...)}
 	}
 	start := command.After(display.Message("start %s, then %s", lost, command.Text))
-	if command.Verb == advice.VerbResume && g.isPartOfRepair() {
+	in := g.operation.Last().Origin.Invocation
+	if isCopy := in.Playbook != in.Identity(); command.Verb == advice.VerbResume && g.isPartOfRepair() && !isCopy {
 		command = repair
 	}
 	command.Limit = strings.TrimPrefix(command.Limit+","+advice.Without(names...), ",")
 	needsEtcd := lostMasters > 0 && (command.Verb == advice.VerbRepair || command.Runs(advice.Renew, advice.Recover))
 	switch quorum := masters/2 + 1; {
-	case command.Verb == advice.VerbResume, isRotation(g.operation.Last().Origin.Playbook): // These cannot leave out a host.
+	case command.Verb == advice.VerbResume, isRotation(g.operation.Last().Origin.Invocation.Identity()): // These cannot leave out a host.
 		return []advice.Advice{start}
 	case !needsEtcd:
 		return []advice.Advice{start, command.After(display.Message("or go on without %s", lost))}
@@ -190,7 +202,7 @@ func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advi
 				"--force-new-cluster, neither of which Certbook does", quorum, masters))}
 	}
 	return []advice.Advice{start, command.After(display.Message(
-		"or, if %s no longer exists, remove it from etcd ('etcdctl member remove'), and go on without it", lost))}
+		"or, if %s no longer exists, go on without it", lost))}
 }
 
 // isWorker reports whether a host was read, and has no CAs of a control plane.

@@ -34,7 +34,7 @@ func TestAdviceForLostMasters(t *testing.T) {
 	const again = "fix the problem, then try again: certbook run recover -i prod.yaml"
 	require.Equal(t, again, next("recover"))
 	require.Equal(t, again, next("recover", "m1", "m2", "m3"), "it is the network, or this machine")
-	require.Regexp(t, `^start m3, then try again: certbook run recover -i prod.yaml\nor, .*etcdctl member remove.* -i prod.yaml --limit '!m3'$`,
+	require.Regexp(t, `^start m3, then try again: certbook run recover -i prod.yaml\nor, if m3 no longer exists.* -i prod.yaml --limit '!m3'$`,
 		next("recover", "m3"))
 	require.Regexp(t, `^start m2, m3, then try again: .*\netcd needs 2 of these 3 masters for a quorum`, next("recover", "m2", "m3"))
 	require.NotContains(t, next("kubelets", "m3"), "etcd")

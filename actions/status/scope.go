@@ -1,11 +1,14 @@
 package status
 
 import (
+	"path/filepath"
 	"slices"
 
 	"certbook/actions/internal/model/diagnosis"
 	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
+	"certbook/internal/procedure"
+	"certbook/schema"
 	"certbook/schema/advice"
 )
 
@@ -17,37 +20,47 @@ func ScopeOf(in *engine.Invocation) advice.Scope {
 		scope.Hosts = append(scope.Hosts, "--root", in.Root)
 	}
 	scope.Settings = func(playbook string) advice.Settings {
-		if playbook != in.Playbook {
+		if playbook != in.Identity() {
 			return advice.Settings{}
 		}
-		return advice.Settings{Overlays: slices.Concat(in.SiteOverlays, in.Overlays), Vars: in.Vars, Set: in.Set}
+		settings := advice.Settings{Overlays: slices.Concat(in.SiteOverlays, in.Overlays), Vars: in.Vars, Set: in.Set}
+		if in.Playbook != playbook && filepath.IsAbs(in.Playbook) {
+			settings.Copy = in.Playbook
+		}
+		return settings
 	}
 	return scope
 }
 
-// scope returns what a command needs to work on the cluster. A renewal gets the overlays and variables of the last one.
+// scope returns what a command needs to work on the cluster.
 func (c Cluster) scope() advice.Scope {
 	scope := ScopeOf(&engine.Invocation{HostChoice: c.memory.Choice, Inventory: c.Inventory, Root: c.Root})
 	scope.Cluster, scope.Access, scope.RunDir = c.Given, c.memory.Access, c.runDir
-	scope.Settings = func(playbook string) advice.Settings {
-		if playbook == advice.CheckOnly {
-			return advice.Settings{}
-		}
-		return settingsIn(c.memory.Settings)
-	}
+	scope.Settings = c.settingsFor
 	return scope
 }
 
 // command returns some advice with the flags for the cluster and its run directory.
 func (c Cluster) command(a advice.Advice) advice.Advice { return c.scope().Complete(a) }
 
-// withSiteFiles gives a renewal the overlays and variables of the last one, if a check without them has advised it.
-func (c Cluster) withSiteFiles(a advice.Advice) advice.Advice {
-	hasFiles := func(s advice.Settings) bool { return len(s.Overlays)+len(s.Vars) > 0 }
-	if site := settingsIn(c.memory.Settings); a.Runs(advice.Renew) && a.Flags != "" && !hasFiles(settingsIn(a.Flags)) && hasFiles(site) {
-		return a.WithSettings(c.scope().SettingsFor(a))
+// rebuildFixes drops the stored flags of the runs that findings advise, so that they get those of a scope.
+func (c *Cluster) rebuildFixes(scope advice.Scope) {
+	for i, h := range c.Hosts {
+		c.Hosts[i].Findings = slices.Clone(h.Findings)
+		for k, f := range h.Findings {
+			fix := f.Advised()
+			if f.Own.Verb == advice.VerbRun {
+				f.Own.Flags = ""
+			}
+			if fix.Verb == advice.VerbRun {
+				fix.Flags = ""
+			}
+			if f.Warning { // The diagnosis only completes the fixes of problems.
+				fix = scope.Complete(fix)
+			}
+			c.Hosts[i].Findings[k] = f.With(fix)
+		}
 	}
-	return a
 }
 
 // readerScope returns the scope that completes the commands in the status of the cluster and in its messages.
@@ -57,14 +70,30 @@ func (c Cluster) readerScope() *advice.Scope { return new(c.scope().ForUser()) }
 func (c *Cluster) Diagnose(circumstances diagnosis.Circumstances) {
 	found := c.overview().Diagnosed(circumstances)
 	c.Hosts, c.route = found.Hosts, found.Route()
-	if scope := circumstances.Scope; !circumstances.ScopeIsPartial {
-		renewal := advice.Run(advice.Renew)
-		settings := scope.SettingsFor(renewal)
-		settings.Set = slices.DeleteFunc(settings.Set, threshold.IsSetBy)
-		c.memory.NameFromFlag = scope.Cluster != ""
-		c.memory.Access, c.memory.Settings = scope.Access, renewal.WithSettings(settings).Flags
-		if c.Run != nil && c.Run.Playbook == rollbackPlaybook { // Its variables were meant for that rollback alone.
-			c.memory.Settings = ""
+	if !circumstances.ScopeIsPartial {
+		c.keepScope(circumstances.Scope)
+	}
+}
+
+// keepScope stores what the status needs to build the advised commands again.
+func (c *Cluster) keepScope(scope advice.Scope) {
+	c.memory.NameFromFlag, c.memory.Access, c.memory.Without = scope.Cluster != "", scope.Access, scope.Without
+	advised := []string{advice.Renew}
+	if scope.SettingsFor(advice.Run(advice.Renew)).Copy != "" { // The variables of the copy may not fit a recovery.
+		advised = append(advised, advice.Recover)
+	}
+	for _, h := range c.Hosts {
+		for _, f := range h.Findings {
+			advised = union(advised, f.Advice.Playbook, f.Own.Playbook)
 		}
+	}
+	c.memory.Advised = map[string]procedure.Settings{}
+	for _, playbook := range slices.DeleteFunc(advised, func(name string) bool { return name == "" }) {
+		settings := scope.SettingsFor(advice.Run(playbook))
+		settings.Set = slices.DeleteFunc(settings.Set, threshold.IsSetBy)
+		for i, assignment := range settings.Set {
+			settings.Set[i], _ = schema.Scrub("", assignment) // Somebody may have set a password.
+		}
+		c.memory.Advised[playbook] = procedure.Settings(settings)
 	}
 }

@@ -38,7 +38,7 @@ func lastStopped(runs history.Runs, open []history.Operation, isOfCluster func(*
 		}
 	}
 	for _, r := range slices.Backward(runs) {
-		if concerns(r) && (r.Origin.Invocation.Playbook != advice.CheckOnly || r.Origin.BreakLock) {
+		if concerns(r) && (r.Origin.Invocation.Identity() != advice.CheckOnly || r.Origin.BreakLock) {
 			wasStopped := r.Finished.IsZero() || r.Outcome == engine.OutcomeInterrupted
 			return Stopped{Operation: runs.Operation(r)}, wasStopped && r.Resumable()
 		}
@@ -89,7 +89,7 @@ func (s Stopped) command(a advice.Advice, scope advice.Scope) advice.Advice {
 // rollbackAgain returns the command that repeats a rollback, with its overlays, variables and limit.
 func (s Stopped) rollbackAgain(r *history.Run, scope advice.Scope) advice.Advice {
 	command, in := s.command(advice.Rollback(r.Origin.Undoes), scope), r.Origin.Invocation
-	if in == nil || in.Playbook != rollbackPlaybook { // The rollback of a rotation finds its flags itself.
+	if in == nil || in.Identity() != rollbackPlaybook { // The rollback of a rotation finds its flags itself.
 		return command
 	}
 	if r.Outcome != engine.OutcomeOK && isLimited(r) {
@@ -172,12 +172,12 @@ var repairPlaybooks = []string{
 
 func (s Stopped) forDiagnosis(scope advice.Scope) *diagnosis.Stopped {
 	r := s.Last()
-	isRepair := r.Origin.Undoes == "" && slices.Contains(repairPlaybooks, r.Origin.Invocation.Playbook)
+	isRepair := r.Origin.Undoes == "" && slices.Contains(repairPlaybooks, r.Origin.Invocation.Identity())
 	isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
 	startAgain := advice.Manual(s.loggedGoal(scope).finish.String()) // As a text, it keeps the flags of that run.
 	stopped := &diagnosis.Stopped{
 		Run:           r.ID,
-		Playbook:      r.Origin.Playbook,
+		Playbook:      r.Origin.Invocation.Identity(),
 		Finish:        cmp.Or(s.Finish(scope), startAgain),
 		Undo:          s.Undo(scope),
 		Obstacle:      s.failedAgain(scope),
@@ -269,10 +269,12 @@ func (s Stopped) wasRepairedSince() bool {
 // isBackedOutSince reports whether the operation has advanced a rotation, and a later run was meant to back out of it.
 func (s Stopped) isBackedOutSince() bool {
 	in := s.Last().Origin.Invocation
-	if in == nil || !isRotation(in.Playbook) || backsOut(in) {
+	if in == nil || !isRotation(in.Identity()) || backsOut(in) {
 		return false
 	}
-	goesBack := func(r *history.Run) bool { return r.Origin.Playbook == in.Playbook && backsOut(r.Origin.Invocation) }
+	goesBack := func(r *history.Run) bool {
+		return r.Origin.Invocation.Identity() == in.Identity() && backsOut(r.Origin.Invocation)
+	}
 	return s.isFollowedBy(goesBack) && CanBeUndone(s.Last())
 }
 
@@ -280,7 +282,9 @@ func isRotation(playbook string) bool {
 	return playbook == advice.RotateCA || playbook == advice.RotateSAKey
 }
 
-func backsOut(in *engine.Invocation) bool { return slices.Contains(in.Set, "stage=back") }
+func backsOut(in *engine.Invocation) bool {
+	return isRotation(in.Identity()) && slices.Contains(in.Set, "stage=back")
+}
 
 // isFollowedBy reports whether a certain run on the cluster has started after the last attempt.
 func (s Stopped) isFollowedBy(matches func(*history.Run) bool) bool {

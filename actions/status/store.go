@@ -17,6 +17,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/system"
+	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -44,7 +45,8 @@ type memory struct {
 	WaitingRun   string                 `json:"waiting_run,omitempty"`  // This run has only waited for somebody.
 	RenewBefore  time.Duration          `json:"renew_before,omitempty"` // Release 0.8.0 has stored one threshold for all hosts.
 
-	Recommended recommendation `json:"recommended,omitzero"`
+	Recommended recommendation   `json:"recommended,omitzero"`
+	Site        procedure.Record `json:"site,omitzero"`
 
 	// MarkedElsewhere has the masters that were healthy until a command without the cluster's inventory found a problem.
 	// The next command with that inventory empties it.
@@ -57,7 +59,11 @@ type memory struct {
 type commandLine struct {
 	Choice   engine.HostChoice `json:"choice,omitzero"`
 	Access   []string          `json:"access,omitempty"`   // These flags are needed to reach the hosts.
-	Settings advice.Words      `json:"settings,omitempty"` // These give a renewal its overlays and variables.
+	Settings advice.Words      `json:"settings,omitempty"` // Releases up to 0.11.0 have stored the flags of a renewal here.
+	Without  string            `json:"without,omitempty"`  // The fixes of findings leave out these hosts.
+
+	// Advised has what the site's procedures and the last command come to for each playbook that this has advised.
+	Advised map[string]procedure.Settings `json:"advised,omitempty"`
 
 	NameFromFlag bool `json:"name_from_flag,omitempty"` // The user has chosen the name with --cluster.
 

@@ -6,7 +6,8 @@ import (
 	"certbook/schema/advice"
 )
 
-// The format of the status has the flags of a command as words. This file is the only one that reads them.
+// Releases up to 0.11.0 have stored the settings of a renewal as words, and the format of a stored recommendation has
+// its run directory among its flags. This file reads those.
 
 // valuesOf returns the values that some words give to a flag.
 func valuesOf(flag string, flags advice.Words) (values []string) {

@@ -14,6 +14,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -163,7 +164,7 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 		c.text(report.Style{Language: l, Scope: c.readerScope()}, w, now, width)
 	}
 	if len(list) > 0 && !timer && list[0].suitsTimer() {
-		fmt.Fprintf(w, "\n%s\n", display.Wrap(list[0].readerScope().Text(l, display.Message(NoTimer)), width, 0))
+		fmt.Fprintf(w, "\n%s\n", display.Wrap(list[0].timerAdvice(l), width, 0))
 	}
 }
 
@@ -290,4 +291,23 @@ func (c Cluster) clusterWarnings() (warnings []string) {
 		warnings = append(warnings, h.Cluster.Warnings...)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(warnings)))
+}
+
+// timerAdvice says how to install a timer that follows the procedure of the renewal.
+func (c Cluster) timerAdvice(l display.Language) string {
+	scope := c.readerScope()
+	renewal, isKnown := c.memory.Site.Of(advice.Renew)
+	if isKnown {
+		scope.Settings = func(string) advice.Settings { return advice.Settings(renewal.Reviewed()) }
+	}
+	settings := scope.SettingsFor(advice.Run(advice.Renew))
+	unfit := union(renewal.ForGates, settings.Outdated...)
+	if mayHaveGates := (!isKnown || renewal.FromLog) && len(procedure.Settings(settings).Paths()) > 0; mayHaveGates {
+		unfit = union(unfit, settings.Set...)
+	}
+	if len(unfit) == 0 {
+		return scope.Text(l, display.Message(NoTimer))
+	}
+	return l.Text(display.Message("This machine has no timer that renews certificates. None is suggested, because it could not "+
+		"repeat %s. Put what is permanent into the inventory.", display.Names(unfit, most)))
 }

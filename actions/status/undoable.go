@@ -54,7 +54,7 @@ func (s Stopped) isOvertakenRollback() bool {
 func (s Stopped) isOverwritten() bool {
 	dir := history.DirOf(s.Last().Log)
 	toUndo, err := s.toUndo()
-	if err != nil || isRotation(toUndo.Run.Origin.Playbook) { // The rollback itself names a problem with the logs.
+	if err != nil || isRotation(toUndo.Run.Origin.Invocation.Identity()) { // The rollback itself names a problem with the logs.
 		return false
 	}
 	own := toUndo.Done.Activity().Files

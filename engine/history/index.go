@@ -16,19 +16,20 @@ import (
 // missing, damaged, of another version, or open to other users, it is made again from the logs.
 const (
 	indexName    = ".index"
-	indexVersion = "3" // change it with the fields of a Run
+	indexVersion = "4" // change it with the fields of a Run
 )
 
 // indexed is a run in the index.
 type indexed struct {
-	Stamp    string // of its log when that was read
-	Run      *Run
-	Changed  map[string]string
-	Midway   map[string]bool
-	Replaced bool
-	HeldBack bool
-	Left     []string
-	LeftHook bool
+	Stamp     string // of its log when that was read
+	Run       *Run
+	Changed   map[string]string
+	Midway    map[string]bool
+	Replaced  bool
+	HeldBack  bool
+	Left      []string
+	LeftSteps []string
+	OwnSteps  []string
 }
 
 // Runs returns all runs, oldest first. The errors are those of logs that cannot be read, or of
@@ -50,7 +51,7 @@ func (d Dir) Runs() (Runs, []error) {
 				errs = append(errs, err)
 				continue
 			}
-			entry, grown = indexed{stamp, r, r.changed, r.midway, r.hasReplaced, r.isHeldBack, r.hostsLeft, r.hasLeftHook}, grown || !r.Running
+			entry, grown = indexed{stamp, r, r.changed, r.midway, r.hasReplaced, r.isHeldBack, r.hostsLeft, r.leftSteps, r.ownSteps}, grown || !r.Running
 		}
 		entry.Run.Log = file
 		if list = append(list, entry.Run); !entry.Run.Running {
@@ -87,7 +88,8 @@ func (d Dir) readIndex() map[string]indexed {
 			return nil
 		}
 		e.Run.changed, e.Run.midway, e.Run.hasReplaced = e.Changed, e.Midway, e.Replaced
-		e.Run.isHeldBack, e.Run.hostsLeft, e.Run.hasLeftHook = e.HeldBack, e.Left, e.LeftHook
+		e.Run.isHeldBack, e.Run.hostsLeft = e.HeldBack, e.Left
+		e.Run.leftSteps, e.Run.ownSteps = e.LeftSteps, e.OwnSteps
 		index[e.Run.ID] = e
 	}
 }

@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"certbook/engine"
 )
@@ -54,8 +55,8 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 			by = all.Operation(r)
 		}
 		origin := by.First().Origin
-		repeats := origin.Undoes == "" && covers(origin.Playbook, first.Origin.Playbook) && !r.isHeldBack
-		repeats = repeats && !op.hasHookUnknownTo(origin.Invocation)
+		repeats := origin.Undoes == "" && covers(by.First().work(), first.work()) && !r.isHeldBack
+		repeats = repeats && !op.hasStepUnknownTo(by)
 		if !origin.BreakLock && !retries && !repeats {
 			continue
 		}
@@ -72,23 +73,34 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 	return false
 }
 
-// hasHookUnknownTo reports whether a hook was not undone, and a later run lacks an overlay that the hook may be from.
-// Such a run says nothing about what the hook has left, such as a drained node.
-func (op Operation) hasHookUnknownTo(later *engine.Invocation) bool {
+// hasStepUnknownTo reports whether a step of the site was not undone on a host of a later operation, and that one has not
+// run the step. It then says nothing about what the step has left, such as a drained node.
+func (op Operation) hasStepUnknownTo(later Operation) bool {
 	if op.First().Origin.Undoes != "" { // The overlays of a rollback fit no other playbook, and a repair must end it.
 		return false
 	}
-	isLacked := func(overlay string) bool { return later == nil || !slices.Contains(later.Overlays, overlay) }
-	in := cmp.Or(op.First().Origin.Invocation, &engine.Invocation{})
-	hasLeftHook := func(r *Run) bool { return r.hasLeftHook }
-	return slices.ContainsFunc(op.Attempts, hasLeftHook) && slices.ContainsFunc(in.Overlays, isLacked)
+	isUnknown := func(step string) bool {
+		host, _, _ := strings.Cut(step, "/")
+		hasRunIt := func(r *Run) bool { return slices.Contains(r.ownSteps, step) }
+		return slices.Contains(later.First().Hosts, host) && !slices.ContainsFunc(later.Attempts, hasRunIt)
+	}
+	leavesUnknown := func(r *Run) bool { return slices.ContainsFunc(r.leftSteps, isUnknown) }
+	return slices.ContainsFunc(op.Attempts, leavesUnknown) && !op.First().wasClosedByEarlyRelease(later.First())
+}
+
+// wasClosedByEarlyRelease reports whether a later run had all overlays of this one, which was enough up to release 0.11.0.
+// An upgrade must not open again what that has closed.
+func (r *Run) wasClosedByEarlyRelease(later *Run) bool {
+	overlaysOf := func(run *Run) []string { return cmp.Or(run.Origin.Invocation, &engine.Invocation{}).Overlays }
+	isLacked := func(overlay string) bool { return !slices.Contains(overlaysOf(later), overlay) }
+	return later.predatesBasedOn() && !slices.ContainsFunc(overlaysOf(r), isLacked)
 }
 
 // hasOnlyLeft reports whether a later run of the same playbook has all hosts on which this one has not succeeded.
 func (r *Run) hasOnlyLeft(later *Run) bool {
 	isLeftOut := func(host string) bool { return !slices.Contains(later.Hosts, host) }
 	knowsWhatIsLeft := !r.Finished.IsZero() && len(r.hostsLeft) > 0
-	return knowsWhatIsLeft && r.Origin.Playbook == later.Origin.Playbook && !slices.ContainsFunc(r.hostsLeft, isLeftOut)
+	return knowsWhatIsLeft && r.work() == later.work() && !slices.ContainsFunc(r.hostsLeft, isLeftOut)
 }
 
 // original returns the ID of the run with which a chain of resumes and rollbacks has begun.
@@ -109,5 +121,6 @@ func (all Runs) original(r *Run) string {
 func covers(later, earlier string) bool {
 	renewals := []string{"renew", "recover", "restore-ca", "extend-ca"}
 	repaired := []string{"renew", "recover", "rollback"}
-	return later == earlier || slices.Contains(renewals, later) && slices.Contains(repaired, earlier)
+	isSame := later == earlier || later == "./"+earlier && !slices.Contains(repaired, earlier)
+	return isSame || slices.Contains(renewals, later) && slices.Contains(repaired, earlier)
 }

@@ -30,7 +30,8 @@ type Run struct {
 	changed     map[string]string // by host: the first step that started to change it
 	midway      map[string]bool   // hosts where it has stopped or failed before the end
 	hostsLeft   []string          // those on which it has not succeeded
-	hasLeftHook bool              // It has failed on a host, and has not undone what a step of an overlay has changed there.
+	ownSteps    []string          // It has run these steps of the site, each as HOST/STEP.
+	leftSteps   []string          // It has not undone these of them, on hosts that it has not finished.
 	hasReplaced bool
 	isHeldBack  bool    // see [engine.Report.Holds]
 	joined      Cluster // see [Runs.Join]
@@ -84,17 +85,26 @@ func read(file string) (*Run, error) {
 	r.addReport(report)
 	activity := replay.Activity()
 	r.addActivity(activity)
-	r.hasLeftHook = slices.ContainsFunc(report.Order, func(host string) bool { return leavesHook(report, activity, host) })
+	r.addBasedOn()
+	r.addOwnSteps(report, activity)
 	return r, nil
 }
 
-// leavesHook reports whether a run has failed on a host, and a change of a step from an overlay remains there.
-func leavesHook(report *engine.Report, activity engine.Activity, host string) bool {
-	remains := func(step *engine.StepReport) bool {
-		isOfStep := func(change engine.StepChange) bool { return change.Step == step.ID && !change.Reverted }
-		return step.FromOverlay && step.Status == engine.StatusChanged && slices.ContainsFunc(activity.Hosts[host].Changes, isOfStep)
+// addOwnSteps finds the steps that the site has added to a playbook, and the commands and requests of any playbook.
+func (r *Run) addOwnSteps(report *engine.Report, activity engine.Activity) {
+	for _, host := range report.Order {
+		for _, step := range report.Steps[host] {
+			isOwn := step.FromOverlay || step.Action == "run-command" || step.Action == "http-request"
+			if !isOwn || step.Status == engine.StatusSkipped {
+				continue
+			}
+			r.ownSteps = append(r.ownSteps, host+"/"+step.ID)
+			remains := func(change engine.StepChange) bool { return change.Step == step.ID && !change.Reverted }
+			if r.midway[host] && step.Status == engine.StatusChanged && slices.ContainsFunc(activity.Hosts[host].Changes, remains) {
+				r.leftSteps = append(r.leftSteps, host+"/"+step.ID)
+			}
+		}
 	}
-	return report.Hosts[host].Outcome == engine.OutcomePartial && slices.ContainsFunc(report.Steps[host], remains)
 }
 
 func (r *Run) addReport(report *engine.Report) {

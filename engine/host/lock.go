@@ -183,7 +183,7 @@ func (h *Host) startLockSession(ctx context.Context, holder engine.Holder, turn 
 		stderr: stderr,
 	}
 	args := []string{h.Path(engine.LockDir), seconds(lockWait), seconds(lockTimeout), string(beforeChange), string(afterChange), turn, h.neededPrograms()}
-	if holder.Playbook == "prune" { // It only removes files, and is needed most when the disk is full.
+	if cmp.Or(holder.BasedOn, holder.Playbook) == "prune" { // It only removes files, and is needed most when the disk is full.
 		args = append(args, "go-on")
 	} else {
 		s.commandList = h.commandListPrefix(holder.Run) + rand.Text()[:8]

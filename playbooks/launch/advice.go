@@ -1,12 +1,14 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"maps"
 	"slices"
 
 	"certbook/engine"
+	"certbook/playbooks/internal/documents"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema"
 	"certbook/schema/advice"
@@ -14,14 +16,20 @@ import (
 
 // The package nextstep gives the advice. This file tells it the flags of a job.
 
-func (j *Job) adviser() nextstep.Adviser { return j.cluster.adviser(j.origin, j.docs.Inventory) }
+func (j *Job) adviser() nextstep.Adviser {
+	adviser := j.cluster.adviser(j.origin, j.docs.Inventory)
+	if j.siteFiles != nil {
+		adviser.Docs, adviser.SiteFiles = j.docs, j.siteFiles
+	}
+	return adviser
+}
 
 // adviserOf returns an adviser that also knows what a check has read beyond its limit.
 func (j *Job) adviserOf(r *Result) nextstep.Adviser {
 	adviser := j.adviser()
 	adviser.BeyondLimit = r.beyondLimit
-	if r.Origin.Playbook == checkPlaybook { // The settings of any other run may have been meant for that one alone.
-		adviser.Restraint = j.restraintOn
+	if r.Origin.Invocation.Identity() == checkPlaybook { // The settings of any other run may have been meant for that one alone.
+		adviser.Restraint = j.restraintOnAdvice()
 	}
 	return adviser
 }
@@ -38,8 +46,13 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 		Access:     o.AccessFlags(),
 		HasWorkers: len(workers) > 0,
 		Members:    membersAfter(origin.Invocation, inventory),
-		Compiles:   c.compiles,
+		Load:       c.loadQuietly,
+		Seen:       c.seen.Load,
+		BreakLock:  o.BreakLock,
+
+		InventoryOverlays: mapped(inventory.Overlays, schema.Text.Path),
 	}
+	adviser.Typed.BasedOn = origin.Invocation.BasedOn
 	generated, _ := o.inventorySource().ClusterName("", inventory) // Only a name that is given can be wrong.
 	if o.Name == generated && generated != inventory.Name.Value {  // A resumed run has that name from its log.
 		adviser.Cluster = ""
@@ -53,7 +66,7 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 // membersAfter returns the hosts that the status keeps if a run has not seen them. A whole check or renewal reads
 // all hosts that have certificates of the site's own services, so any other host no longer has one.
 func membersAfter(in *engine.Invocation, inventory *schema.Inventory) []string {
-	readsAll := in.Limit == "" && (in.Playbook == checkPlaybook || in.Playbook == advice.Renew)
+	readsAll := in.Limit == "" && (in.Identity() == checkPlaybook || in.Identity() == advice.Renew)
 	if !readsAll {
 		return slices.Collect(maps.Keys(inventory.Hosts))
 	}
@@ -74,18 +87,21 @@ func (o *Options) AccessFlags() []string {
 	return flags
 }
 
-// compiles reports whether a playbook can be compiled for all hosts with some settings. It prints nothing.
-func (c *Cluster) compiles(playbook string, settings advice.Settings) bool {
+// loadQuietly returns the documents of a playbook with some settings, or nil if they do not compile for all hosts.
+func (c *Cluster) loadQuietly(playbook string, settings advice.Settings) *documents.Loaded {
 	o := c.opt
 	o.Overlays, o.Vars, o.Set = settings.Overlays, settings.Vars, settings.Set
 	o.Limit = ""
 	o.Notices = io.Discard
-	docs, err := c.with(o).loadDocuments(context.Background(), playbook) // The inventory has been read, so nothing waits.
+	docs, err := c.with(o).loadDocuments(context.Background(), cmp.Or(settings.Copy, playbook)) // The inventory has been read, so nothing waits.
 	if err != nil {
-		return false
+		return nil
 	}
 	job := &Job{cluster: c.with(o), docs: docs}
-	return docs.Validate() == nil || job.withoutMisfits(docs, mode{}).Validate() == nil
+	if docs.Validate() != nil && job.withoutMisfits(docs, mode{}).Validate() != nil {
+		return nil
+	}
+	return docs
 }
 
 // ending returns what the adviser needs to know about a result.
@@ -119,7 +135,13 @@ func (j *Job) Scope() advice.Scope { return j.adviser().Scope() }
 func (j *Job) RepeatFlags() []string {
 	scope := j.Scope()
 	scope.Without = ""
-	return scope.Complete(advice.Run(j.origin.Invocation.Playbook)).Flags.List()
+	return scope.Complete(advice.Run(j.origin.Invocation.Identity())).Flags.List()
+}
+
+// SuitsTimer reports whether a timer may repeat the flags of the job. It may not if a gate reads a variable of --set,
+// such as a ticket, which would pass or hold back every later run.
+func (j *Job) SuitsTimer() bool {
+	return len(advice.LastingFor(j.origin.Invocation.Identity(), j.docs.SetForGates(), advice.ForCluster)) == 0
 }
 
 // Diagnose adds to the result of a check what this machine knows: the user's own kubeconfig, and the operation that

@@ -20,7 +20,7 @@ const mostMasters = 7
 func (j *Job) readBeyondLimit(ctx context.Context, m mode, stop <-chan struct{}) func() *engine.Report {
 	masters := j.docs.ExcludedMasters()
 	read := sync.OnceValue(func() *engine.Report {
-		if j.origin.Invocation.Playbook != checkPlaybook || len(masters) == 0 || len(masters) >= mostMasters {
+		if !j.isCheck() || len(masters) == 0 || len(masters) >= mostMasters {
 			return nil
 		}
 		m.mayBeOff = masters

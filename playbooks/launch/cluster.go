@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"certbook/engine"
@@ -33,6 +34,8 @@ type known struct {
 
 	connections connect.Memory
 	noticed     sync.Map // the notices that were written
+
+	seen atomic.Pointer[engine.Report] // The status recognizes the cluster by this report, whatever its inventory is called.
 
 	dial func(context.Context, string) (engine.Machine, error) // Tests put hosts in memory in the place of the connections.
 }

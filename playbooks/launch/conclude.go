@@ -37,7 +37,7 @@ func (j *Job) concludeRun(ctx context.Context, r *Result, m mode, ctl Control) *
 		return end
 	}
 	found := j.adviser().Status(j.ending(r))
-	if j.origin.Invocation.Playbook == checkPlaybook && !found.Run.Changed { // It leaves what 'certbook check' does.
+	if j.isCheck() && !found.Run.Changed { // It leaves what 'certbook check' does.
 		found.Run, found.Next = nil, nil
 		found.ByCheck = !m.unattended && j.cluster.opt.Notify == nil && j.cluster.opt.Metrics == ""
 	}
@@ -66,7 +66,7 @@ func (j *Job) saveCheck(check *Result, runs history.Runs, create bool) {
 	}
 	adviser := j.adviser()
 	adviser.Warn = check.warn
-	err = store.SaveCheck(adviser.Status(nextstep.Ending{Report: check.Report}), runs, create)
+	err = store.SaveCheck(adviser.Status(nextstep.Ending{Report: check.Report, IsCheck: check.Origin.Invocation.Identity() == checkPlaybook}), runs, create)
 	if err != nil && !knowsNothing { // A monitoring user may have no run directory, and no status to go out of date.
 		fmt.Fprintf(j.cluster.opt.Notices, "warning: the status lacks the result of this check, because it cannot be saved: %s\n", display.Line(err.Error()))
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"certbook/engine"
+	"certbook/internal/procedure"
 	"certbook/playbooks/internal/monitoring"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema"
@@ -81,9 +82,16 @@ func (j *Job) Check(ctx context.Context, warn string, ctl Control) (*Result, err
 	}
 	if j.endsRollout(r) {
 		r = j.concludeLook(ctx, r, ctl)
+	} else if j.bringsProcedureOfRollout() { // The rollout may halt before it gets to this cluster.
+		j.saveCheck(r, j.cluster.allRuns(), true)
 	}
 	r.warn = warn
 	return r, nil
+}
+
+// bringsProcedureOfRollout reports whether a rollout is about to change the cluster with files of the site.
+func (j *Job) bringsProcedureOfRollout() bool {
+	return j.cluster.opt.Fleet != "" && procedure.HasProcedure(j.BasedOn()) && len(j.siteFiles())+len(j.cluster.opt.Vars) > 0
 }
 
 // check compiles the job in a mode that is a dry run, and executes it without a log.
@@ -112,8 +120,10 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 	if ctl.Workers {
 		j.addWorkers(ctx, rep, m, ctl.Stop)
 	}
+	if !m.addsHosts {
+		j.cluster.seen.Store(rep)
+	}
 	j.findOverdue(rep, m)
-
 	r := newResult(rep, origin)
 	if m.beyondLimit != nil {
 		r.beyondLimit = m.beyondLimit()

@@ -29,7 +29,7 @@ func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job
 		o.SignKey = ""
 		o.Notices = io.Discard
 	}
-	scope := j.Scope()
+	scope := j.adviser().TypedScope()
 	settings := scope.SettingsFor(a)
 	if a.Verb == advice.VerbRun {
 		o.SiteOverlays = slices.Concat(o.SiteOverlays, j.leftOut(a, settings))
@@ -44,7 +44,7 @@ func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job
 	case a.Limit != "":
 		o.Limit = strings.TrimSuffix(a.Limit+","+scope.Without, ",")
 	}
-	advised, err := j.cluster.with(o).Load(ctx, a.Playbook)
+	advised, err := j.cluster.with(o).Load(ctx, cmp.Or(settings.Copy, a.Playbook))
 	if err == nil && a.Verb == advice.VerbCheck && j.restraints != nil { // A check takes only the variables that it declares.
 		advised.restraints = j.restraints
 	}
@@ -53,7 +53,7 @@ func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job
 
 // setForWork returns the variables that an advised run only takes from this job if it is a part of the same work.
 func (j *Job) setForWork(run advice.Advice) []string {
-	fitting := j.Scope().Settings(cmp.Or(run.Playbook, advice.Renew)).Set
+	fitting := j.adviser().TypedScope().Settings(cmp.Or(run.Playbook, advice.Renew)).Set
 	return slices.Concat(advice.Lasting(fitting, advice.ForWork), advice.Lasting(j.cluster.opt.Set, advice.Permission))
 }
 

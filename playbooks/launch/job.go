@@ -7,11 +7,12 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/crypto/ssh"
+
 	"certbook/engine"
+	"certbook/internal/procedure"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema"
-
-	"golang.org/x/crypto/ssh"
 )
 
 // Job is a playbook that is ready to run on a cluster. It does not change once it has been returned: a plan and the run
@@ -25,7 +26,8 @@ type Job struct {
 	// misfitsElsewhere returns the steps at places that do not fit other playbooks. Only [Cluster.Load] sets it.
 	misfitsElsewhere func() []documents.Misfit
 
-	restraints restraints // Only [Cluster.Load] sets it.
+	restraints restraints              // Only [Cluster.Load] sets it.
+	siteFiles  func() []procedure.File // Only [Cluster.Load] sets it.
 
 	earlier earlierRuns // empty unless the job resumes or rolls back
 	answers answers     // from [Job.Decide]
@@ -73,9 +75,11 @@ func (c *Cluster) Load(ctx context.Context, playbook string, overlays ...string)
 	if err != nil {
 		return nil, err
 	}
+	invocation.BasedOn = docs.BasedOn()
 	origin := engine.Origin{Invocation: invocation}
 	job := &Job{cluster: c, docs: docs, key: key, origin: origin, misfitsElsewhere: sync.OnceValue(docs.MisfitsElsewhere)}
-	job.restraints = job.newRestraints()
+	job.siteFiles = sync.OnceValue(docs.SiteFiles)
+	job.restraints = job.newRestraints(job.adviser().TypedScope())
 	return job, nil
 }
 

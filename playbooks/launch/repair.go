@@ -98,11 +98,15 @@ func (r *repair) load(ctx context.Context, c *Cluster) (err error) {
 	if r.site, err = c.mending().Load(ctx, advice.Renew); err != nil {
 		return err
 	}
-	if _, err := r.site.Compile(); err != nil {
+	plan, err := r.site.Compile()
+	if err != nil {
 		return err
 	}
 	for _, assignment := range advice.Lasting(c.opt.Set, advice.ForRun) {
 		name, _, _ := strings.Cut(assignment, "=")
+		if _, isOfRenewal := r.site.docs.Playbook.Vars[name]; !isOfRenewal && plan.Reads(name) { // It is the site's own.
+			continue
+		}
 		err = errors.Join(err, usageError{display.Errorf("--set %s: a repair finds out itself what each run has to do; to decide that yourself, use 'certbook run'", name)})
 	}
 	return err

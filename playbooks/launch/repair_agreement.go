@@ -79,10 +79,11 @@ func (r *repair) agree(ctx context.Context) (next proposal, isAgreed bool, err e
 		}
 	}
 	if r.DryRun {
+		r.warnOfLacking(shown)
 		r.Outcome = Due
 		return next, false, nil
 	}
-	if err := r.showAndAsk(ctx); err != nil {
+	if err := r.showAndAsk(ctx, shown); err != nil {
 		return next, false, err
 	}
 	r.agreed = append(r.agreed, shown...)
@@ -106,9 +107,13 @@ func (r *repair) withLaterSteps(ctx context.Context, next proposal) ([]proposal,
 }
 
 // showAndAsk returns nil if the steps of the route may be taken.
-func (r *repair) showAndAsk(ctx context.Context) error {
-	if err := r.Show(r.Check); err != nil || r.options().Yes {
+func (r *repair) showAndAsk(ctx context.Context, steps []proposal) error {
+	if err := r.Show(r.Check); err != nil {
 		return err
+	}
+	r.warnOfLacking(steps)
+	if r.options().Yes {
+		return nil
 	}
 	if !r.canAsk() {
 		return usageError{display.Errorf("no terminal to ask for confirmation; to take these steps, add --yes")}

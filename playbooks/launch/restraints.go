@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"certbook/actions/certs"
+	"certbook/internal/procedure"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema/advice"
 )
@@ -16,20 +17,20 @@ import (
 // playbook has none, or does not compile. Each loads its playbook when it is first called, which a healthy cluster never does.
 type restraints map[string]func() *documents.Restraints
 
-func (j *Job) newRestraints() restraints {
+func (j *Job) newRestraints(scope advice.Scope) restraints {
 	all := restraints{}
 	for _, playbook := range []string{advice.Renew, advice.Recover, advice.Restore, advice.Extend, advice.SystemdEtcd, advice.Kubelets} {
-		all[playbook] = sync.OnceValue(func() *documents.Restraints { return j.loadRestraints(playbook) })
+		all[playbook] = sync.OnceValue(func() *documents.Restraints { return j.loadRestraints(playbook, scope) })
 	}
 	return all
 }
 
 // loadRestraints loads a playbook as the command would that this job advises.
-func (j *Job) loadRestraints(playbook string) *documents.Restraints {
-	if !j.docs.HasSettings() {
+func (j *Job) loadRestraints(playbook string, scope advice.Scope) *documents.Restraints {
+	o, settings := j.cluster.opt, scope.SettingsFor(advice.Run(playbook))
+	if !j.docs.HasSettings() && procedure.Settings(settings).IsEmpty() {
 		return nil
 	}
-	o, settings := j.cluster.opt, j.Scope().SettingsFor(advice.Run(playbook))
 	o.Overlays, o.Vars, o.Set = settings.Overlays, settings.Vars, settings.Set
 	o.Limit = ""
 	o.Notices = io.Discard
@@ -42,6 +43,16 @@ func (j *Job) loadRestraints(playbook string) *documents.Restraints {
 		return nil
 	}
 	return found
+}
+
+// restraintOnAdvice returns restraintOn for the commands that are advised. Those of a check follow the cluster's procedures.
+func (j *Job) restraintOnAdvice() func(certs.Need) advice.Advice {
+	if j.cluster.opt.isMending { // A repair starts the runs itself.
+		return j.restraintOn
+	}
+	advising := *j
+	advising.restraints = j.newRestraints(j.Scope())
+	return advising.restraintOn
 }
 
 // restraintOn returns the advice about a setting that keeps an advised run from meeting a need, or the zero value.

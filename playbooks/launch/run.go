@@ -67,6 +67,7 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 		return nil, err
 	}
 	j.warnOfUnconfinedCommands(ctx, plan, m)
+	j.warnOfLacking(ctx, m, ctl)
 	log := &runLog{create: func() (*audit.Log, error) { return j.createLog(plan.Run.ID) }}
 	if err := log.open(j.BasedOn() == "prune" && isFull(j.cluster.opt.RunDir)); err != nil {
 		return nil, err
@@ -148,6 +149,7 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 		if ctl.Workers || j.isCheck() {
 			j.addWorkers(ctx, rep, m, ctl.Stop)
 		}
+		j.cluster.seen.Store(rep)
 		j.adviser().WarnOfWorkers(rep, j.Workers())
 		nextstep.ReportMissedCleanups(rep, missed)
 		j.findOverdue(rep, m)

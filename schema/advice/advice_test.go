@@ -43,12 +43,13 @@ func TestComplete(t *testing.T) {
 	}
 	const hosts = " -i 'my hosts.yaml' --masters all"
 	const settings = " -f site.yaml --set 'roll_namespaces=[a,b]'"
+	const withOwnStage = " -f site.yaml --set stage=sign --set 'roll_namespaces=[a,b]'" // extend-ca has no such variable.
 	const rest = " --cluster prod -K --run-dir runs"
 	oneCluster := advice.Run(advice.Extend, "ca_validity=0")
 	oneCluster.Masters = "m1,m2"
 	for a, want := range map[advice.Advice]string{
 		advice.Run(advice.RotateCA, "stage=drop"): "certbook run rotate-ca --set stage=drop" + hosts + settings + " --set ca_validity=9d" + rest,
-		oneCluster:                          "certbook run extend-ca --set ca_validity=0 --masters m1,m2 -i 'my hosts.yaml'" + settings + rest,
+		oneCluster:                          "certbook run extend-ca --set ca_validity=0 --masters m1,m2 -i 'my hosts.yaml'" + withOwnStage + rest,
 		advice.Check():                      "certbook check" + hosts + " -K --run-dir runs",
 		advice.Resume("RUN").After("first"): "first: certbook resume RUN -K --run-dir runs",
 		advice.Manual("call somebody"):      "call somebody",

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"certbook/schema"
+	"certbook/schema/lazy"
 )
 
 // Lifetime says for how long a flag matters, and so which later commands repeat it.
@@ -37,6 +38,9 @@ func LifetimeOf(assignment string) Lifetime {
 	if assignment == "names=[all]" { // It overrides an overlay, which every advised run would take again.
 		return ForCluster
 	}
+	if assignment == "ca_validity=0" { // It asks one run to leave the CAs as they are.
+		return ForRun
+	}
 	return lifetimes[nameIn(assignment)]
 }
 
@@ -44,6 +48,28 @@ func LifetimeOf(assignment string) Lifetime {
 func Lasting(assignments []string, wanted ...Lifetime) []string {
 	isOther := func(assignment string) bool { return !slices.Contains(wanted, LifetimeOf(assignment)) }
 	return slices.DeleteFunc(slices.Clone(assignments), isOther)
+}
+
+// declaredBy has the built-in playbooks that declare a variable of lifetimes. In any other playbook, that name is one of
+// the site's own variables. The rest, such as force and the permissions, mean the same everywhere.
+var declaredBy = map[string][]string{
+	"stage": {RotateCA, RotateSAKey}, "cas": {RotateCA, Extend, Restore}, "names": {Renew, Recover, Extend, Restore},
+	"from": {Extend, Restore}, "minority": {Extend, Restore}, "adopt": {Extend, Restore},
+	"revoked": {Restore}, "copy_keys": {Restore}, "at": nil,
+}
+
+// preview matches the time at which a plan is to judge a maintenance window.
+var preview = lazy.Regexp(`^at=\d{4}-`)
+
+// LastingFor is [Lasting] for the variables of one playbook. A copy goes by the name of its original.
+func LastingFor(playbook string, assignments []string, wanted ...Lifetime) []string {
+	return slices.DeleteFunc(slices.Clone(assignments), func(assignment string) bool {
+		playbooks, isDeclared := declaredBy[nameIn(assignment)]
+		if isOfSite := isDeclared && !slices.Contains(playbooks, playbook) && !preview().MatchString(assignment); isOfSite {
+			return !slices.Contains(wanted, ForCluster)
+		}
+		return !slices.Contains(wanted, LifetimeOf(assignment))
+	})
 }
 
 // Again returns the command that finishes the work of an earlier run with another run of its playbook. earlier has the

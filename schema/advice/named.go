@@ -35,7 +35,27 @@ func (s Scope) withFlags(arguments string) string {
 	if slices.Contains(words, "--run-dir") {
 		s.RunDir = ""
 	}
-	return escaped(append(words, s.flagsForNamed(words)...))
+	return escaped(append(s.withCopy(words), s.flagsForNamed(words)...))
+}
+
+// withCopy returns the words of a command with the site's copy in place of the built-in playbook that they mean.
+func (s Scope) withCopy(words []string) []string {
+	if !slices.Contains([]Verb{VerbRun, VerbPlan, "install-timer"}, Verb(words[0])) {
+		return words
+	}
+	playbook, flags := playbookIn(words)
+	if file := s.SettingsFor(Run(playbook)).Copy; file != "" {
+		return append([]string{words[0], file}, flags...)
+	}
+	return words
+}
+
+// playbookIn returns the playbook of a command that runs one, and the words after it.
+func playbookIn(words []string) (playbook string, flags []string) {
+	if len(words) > 1 && !strings.HasPrefix(words[1], "-") {
+		return words[1], words[2:]
+	}
+	return Renew, words[1:]
 }
 
 // flagsForNamed returns those flags of the scope that a command takes.
@@ -44,10 +64,7 @@ func (s Scope) flagsForNamed(words []string) []string {
 	a := Advice{Verb: verb}.withFlags(words[1:])
 	switch verb {
 	case VerbRun, VerbPlan:
-		if len(words) > 1 && !strings.HasPrefix(words[1], "-") {
-			a.Playbook = words[1]
-		}
-		a.Playbook = cmp.Or(a.Playbook, Renew)
+		a.Playbook, _ = playbookIn(words)
 		return s.flagsFor(a)
 	case VerbCheck, VerbRepair, VerbResume, VerbRollback, VerbKubeconfig, "prune":
 		return s.flagsFor(a)

@@ -33,6 +33,8 @@ type Settings struct {
 	Vars     []string // files
 	Set      []string // NAME=VALUE
 	Exchange string   // "" is the default
+	Copy     string   // the file of the site's copy of the playbook, or ""
+	Outdated []string // the files and assignments above that a person has to give again
 }
 
 // Complete returns the advice with the flags of the scope, in place of those that it had.
@@ -47,6 +49,10 @@ func (s Scope) Complete(a Advice) Advice {
 		return a
 	}
 	a.Flags = Join(s.flagsFor(a)...)
+	if a.Verb == VerbRun && s.Settings != nil {
+		settings := s.SettingsFor(a)
+		a.Copy, a.Outdated = settings.Copy, Join(settings.Outdated...)
+	}
 	if s.NoWorkers && a.Runs(Kubelets) {
 		a = a.After(display.Message("name the workers in the group workers of an inventory, then"))
 	}
@@ -86,9 +92,13 @@ func (s Scope) SettingsFor(a Advice) Settings {
 	if s.Settings == nil {
 		return Settings{}
 	}
-	settings := s.Settings(cmp.Or(a.Playbook, Renew)) // A repair takes the settings of a renewal.
+	playbook := cmp.Or(a.Playbook, Renew) // A repair takes the settings of a renewal.
+	settings := s.Settings(playbook)
+	if onlyFitsRun := settings.Copy != "" || len(settings.Outdated) > 0; onlyFitsRun && a.Verb == VerbRepair {
+		settings = s.Settings(Recover)
+	}
 	isSetByAdvice := func(assignment string) bool { return a.Variable(nameIn(assignment)) != "" }
-	settings.Set = slices.DeleteFunc(Lasting(settings.Set, ForCluster), isSetByAdvice)
+	settings.Set = slices.DeleteFunc(LastingFor(playbook, settings.Set, ForCluster), isSetByAdvice)
 	return settings
 }
 

@@ -36,6 +36,12 @@ const (
 // IsAutomatic reports whether 'certbook repair' takes the step by itself.
 func (s Step) IsAutomatic() bool { return s.Kind == KindRepair || s.Kind == KindRoutine }
 
+// NeedsOwnCommand reports whether 'certbook repair' would not follow the site's procedure in this step. It only runs the
+// built-in playbooks, and would repeat outdated settings.
+func (s Step) NeedsOwnCommand() bool {
+	return s.IsAutomatic() && (s.Advice.Copy != "" || s.Advice.Outdated != "")
+}
+
 // Purpose says what the step is for, or what a person has to do. It is a [display.Message], and has no command of
 // certbook at its end.
 func (s Step) Purpose() string {

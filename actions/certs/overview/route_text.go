@@ -80,6 +80,7 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 	repair := command("repair")
 	switch {
 	case repair == "" || !slices.ContainsFunc(steps, advice.Step.IsAutomatic):
+	case slices.ContainsFunc(o.route, advice.Step.NeedsOwnCommand):
 	case steps[0].Advice.Verb == advice.VerbRepair: // That step has the command, with the flags that it needs.
 	case slices.ContainsFunc(o.route, resumesRun):
 		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("Or give up the rest of that run, and only repair what is broken or due:"), repair)
@@ -98,6 +99,7 @@ func resumesRun(s advice.Step) bool { return s.IsAutomatic() && s.Advice.Verb ==
 // line returns the whole command of some advice, or "" if it has none.
 func (command Command) line(a advice.Advice) string {
 	if a.Verb == advice.VerbRun && a.Flags == "" {
+		a.Copy = "" // The command adds it together with the flags.
 		return command(a.Arguments()...)
 	}
 	return a.ForUser().Command()

@@ -178,6 +178,10 @@ func (o Overview) writeNext(w io.Writer, s report.Style, hint bool, command Comm
 	text += " " + o.Say("See what a renewal would change, then renew:")
 	fmt.Fprintf(w, "\n%s\n", display.Wrap(text, s.Width, 0))
 	for _, renewal := range renewals[:min(len(renewals), screen)] {
+		if renewal.Outdated != "" {
+			fmt.Fprintf(w, "  %s\n", display.Wrap(display.Line(o.Text(renewal.String())), s.Width, 2))
+			continue
+		}
 		args := renewalArguments(renewal)
 		fmt.Fprintf(w, "  %s\n  %s\n", command(append([]string{"plan"}, args...)...), command(append([]string{"run"}, args...)...))
 	}
@@ -187,7 +191,7 @@ func (o Overview) writeNext(w io.Writer, s report.Style, hint bool, command Comm
 // a [Command] adds. The playbook renew is their default.
 func renewalArguments(renewal advice.Advice) []string {
 	renewal.Verb = advice.VerbRun
-	renewal.Flags = ""
+	renewal.Flags, renewal.Copy = "", ""
 	if renewal.Playbook == advice.Renew {
 		renewal.Playbook = ""
 	}

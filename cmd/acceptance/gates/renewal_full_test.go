@@ -171,7 +171,7 @@ func TestHeldBackWorkOutlastsIdleTimer(t *testing.T) {
 		r := row{newSite(t), kind, "before_run"}
 		r.edit(false)
 		flags := " -f gate.yaml -i " + box.Inventory
-		for _, command := range []string{"run --yes --set force=true", "run --unattended --limit m1,m2", "check"} {
+		for _, command := range []string{"run --yes --set force=true", "run --unattended", "check"} {
 			r.run(command + flags)
 			code, status := r.run("status")
 			require.Equal(t, 3, code)

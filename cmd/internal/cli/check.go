@@ -128,6 +128,7 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 	}
 	reportNotRun(std, rep.Report)
 	l.Diagnose(rep.Result)
+	v.next = l.following(v.next)
 	found := overview.New(rep.Report, time.Now())
 	if v.output == "nagios" {
 		code, err := overview.Nagios(std.out, found, dueWithin(found))

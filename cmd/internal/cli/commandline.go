@@ -2,14 +2,17 @@ package cli
 
 import (
 	"slices"
-
-	"certbook/engine"
-	"certbook/schema"
-	"certbook/schema/advice"
-	"certbook/schema/display"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"certbook/actions/certs/overview"
+	"certbook/engine"
+	"certbook/internal/procedure"
+	"certbook/schema"
+	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 // typedScope returns what the flags of a command tell about its hosts and its runs. A job knows more, once it is loaded.
@@ -104,4 +107,24 @@ func withoutSecrets(args []string) (shown []string) {
 		shown = append(shown, scrubbed)
 	}
 	return shown
+}
+
+// following returns a function like that of sameHosts. Its commands also get what the cluster's procedure has beyond the
+// flags of the job.
+func (l job) following(typed overview.Command) overview.Command {
+	scope, given := l.Scope(), l.settings
+	return func(args ...string) string {
+		command := advice.Advice{Verb: advice.Verb(args[0])}
+		if args = args[1:]; len(args) > 0 && !strings.HasPrefix(args[0], "-") {
+			command.Playbook, args = args[0], args[1:]
+		}
+		if !slices.Contains([]advice.Verb{advice.VerbRun, advice.VerbPlan, advice.VerbRepair}, command.Verb) {
+			return typed(append(command.Arguments(), args...)...)
+		}
+		more := procedure.Settings(scope.SettingsFor(command)).Without(slices.Concat(given.Overlays, given.Vars, given.Set)...)
+		if command.Verb != advice.VerbRepair {
+			command.Copy = more.Copy
+		}
+		return typed(append(command.WithSettings(advice.Settings(more)).Arguments(), args...)...)
+	}
 }

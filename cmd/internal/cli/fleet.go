@@ -230,9 +230,11 @@ be checked, else 3 if one is due or needs attention.`,
 			if err != nil {
 				return err
 			}
-			if doc.RunCommand = j.runCommand(asGiven); warn != "" {
-				doc.RunCommand += " --set renew_before=" + warn
+			var threshold []string
+			if warn != "" {
+				threshold = []string{"renew_before=" + warn}
 			}
+			j.adviseRenewal(doc, threshold...)
 			status, unreadable := j.Status()
 			if unreadable == nil {
 				doc.ShowRollout(status)
@@ -302,7 +304,7 @@ needs attention, or was never checked.`,
 			if err != nil {
 				return err
 			}
-			doc.RunCommand = j.runCommand(asGiven)
+			j.adviseRenewal(doc)
 			doc.AdviseFixes(j.fixCommand)
 			return cmp.Or(j.print(doc), exitWith(doc.ExitCode()))
 		},

@@ -124,7 +124,8 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 		}
 		next = append([]string{"certbook", "run", opt.out}, advice.Words(launch.RunDirFlag(opt.runDir)).List()...)
 	}
-	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) {
+	l.printLacking(rep)
+	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) && len(l.Lacks(rep.Result)) == 0 {
 		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, commandLine(next[1:]...))
 	}
 	if detailed && (rep.HasStep(engine.StatusPlanned) || rep.Attention) {

@@ -138,6 +138,7 @@ func (l job) confirmPlan(ctx context.Context) error {
 			return err
 		}
 		if rep.Outcome != launch.Due {
+			l.printLacking(rep)
 			return nil // the run verifies that, and reports what needs attention
 		}
 		rep = rep.toApprove() // A gate may open while the user reads the plan.
@@ -155,6 +156,7 @@ func (l job) confirmPlan(ctx context.Context) error {
 	}
 	fmt.Fprintln(std.err)
 	report.Summary(std.err, rep.shownOn(style), style) // The beginning of the plan may have left the screen.
+	l.printLacking(rep)
 	yes, err := l.prompts.Confirm(ctx, display.Message("Run this plan?"))
 	if err != nil {
 		return err
@@ -163,6 +165,15 @@ func (l job) confirmPlan(ctx context.Context) error {
 		return &exitError{code: 1, text: display.Message("cancelled, nothing was changed")}
 	}
 	return nil
+}
+
+// printLacking names the gates and hooks of the site that the run after a plan would lack.
+func (l job) printLacking(plan result) {
+	std := l.prompts.std
+	style := std.style(std.err, false)
+	for _, warning := range l.Lacks(plan.Result) {
+		fmt.Fprintln(std.err, display.Fix(display.Line(style.Text(display.Message("warning: %s", warning))), style.Width, 2))
+	}
 }
 
 // failedPlan returns the error for a plan that was shown and would fail. It does not repeat what the
@@ -212,16 +223,16 @@ func (l job) finish(ctx context.Context, rep result) error {
 func (l job) timerHint(rep result) string {
 	in, style := rep.Origin.Invocation, l.prompts.std.style(l.prompts.std.err, false)
 	suitsTimer := in.Inventory != "-" && rep.Origin.Undoes == "" && rep.Outcome.OK() // A timer has no standard input.
-	if l.forTimer || !suitsTimer || style.Width == 0 ||
+	if l.forTimer || !suitsTimer || !l.SuitsTimer() || style.Width == 0 ||
 		status.Of(rep.Report, in, time.Now()).Run.Renewed == 0 || timer.Installed(timer.Dir) {
 		return ""
 	}
 	argv := []string{"install-timer"}
 	switch {
+	case in.BasedOn != "" && in.BasedOn != playbookName(nil): // such as recover, which is not for timers
+		return ""
 	case strings.ContainsAny(in.Playbook, "/."): // a file
 		argv = append(argv, in.Playbook)
-	case in.Playbook != playbookName(nil): // such as recover, which is not for timers
-		return ""
 	}
 	argv = append(argv, l.RepeatFlags()...)
 	return display.Labeled(style.Say("to renew automatically from now on:"), commandLine(argv...), style.Width)

@@ -24,7 +24,7 @@ type Due struct {
 
 // DueOf returns the shortest such time on the masters and workers of a plan.
 func DueOf(plan *engine.Plan) (shortest Due) {
-	if plan.Name == "check" || plan.Name == "extend-ca" { // They have renew_before, but are not there to renew.
+	if plan.BasedOn == "check" || plan.BasedOn == "extend-ca" { // They have renew_before, but are not there to renew.
 		return shortest
 	}
 	overrides := map[string]map[string]schema.Value{}

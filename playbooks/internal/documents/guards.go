@@ -25,7 +25,7 @@ func isGuard(step schema.Step) bool {
 func (l *Loaded) guards() (guards []schema.Step) {
 	for _, overlay := range l.written {
 		for _, in := range overlay.Insert {
-			guards = slices.Concat(guards, in.Steps, (&schema.Playbook{Plays: in.Plays}).Steps())
+			guards = append(guards, insertedBy(in)...)
 		}
 		for _, patch := range overlay.Steps {
 			guards = slices.DeleteFunc(guards, func(step schema.Step) bool { return patch.Off.To != nil && step.ID.Value == patch.ID.Value })

@@ -10,7 +10,7 @@ import (
 	"certbook/schema"
 )
 
-// OverlaySteps returns [engine.Runner.FromOverlay] for the user's overlays, or nil if they insert no step. The
+// OverlaySteps returns [engine.Runner.FromOverlay] for the steps that the user's overlays or copy add, or nil. The
 // overlays that a variable of a shipped playbook turns on count as part of that playbook. An action that only
 // waits or asks leaves nothing to report, and does not count.
 func (l *Loaded) OverlaySteps() func(id, action string) bool {
@@ -20,6 +20,7 @@ func (l *Loaded) OverlaySteps() func(id, action string) bool {
 			inserted[step.ID.Value] = true
 		}
 	}
+	note(l.addedToCopy())
 	for _, overlay := range slices.DeleteFunc(slices.Concat(l.site, l.overlays), isShippedOverlay) {
 		for _, insertion := range overlay.Insert {
 			note(insertion.Steps)

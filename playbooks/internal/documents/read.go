@@ -42,9 +42,10 @@ func ReadUnsharedPlaybook(name string) (*schema.Playbook, error) {
 	}
 	book, err := schema.ParsePlaybook(src)
 	if err != nil {
-		err = cmp.Or(incompleteCopy(src), err)
+		return book, cmp.Or(incompleteCopy(src), err)
 	}
-	return book, err
+	markCopiedSteps(book)
+	return book, nil
 }
 
 // ReadOverlay reads the file of an overlay.

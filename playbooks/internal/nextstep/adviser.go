@@ -19,6 +19,8 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/procedure"
+	"certbook/playbooks/internal/documents"
 	"certbook/schema/advice"
 )
 
@@ -35,7 +37,8 @@ type Adviser struct {
 
 	Warn string // It is the value of --warn, which no advised command gets.
 
-	HasWorkers bool // The inventory has a group of workers.
+	HasWorkers        bool     // The inventory has a group of workers.
+	InventoryOverlays []string // Their steps may read variables of --set.
 
 	Members []string // The status keeps what it knows of these hosts, even if the run has not seen them.
 
@@ -44,15 +47,38 @@ type Adviser struct {
 	// Restraint is that of [certs.Controller]. It may be nil.
 	Restraint func(certs.Need) advice.Advice
 
-	// Compiles reports whether a playbook can be compiled for this cluster with some settings.
-	Compiles func(playbook string, settings advice.Settings) bool
+	// Load returns the documents of a playbook with some settings, or nil if they do not compile for this cluster.
+	Load func(playbook string, settings advice.Settings) *documents.Loaded
+
+	// These are needed to compare the run with the procedures of its cluster. Without Docs, advice only has what was typed.
+	Docs      *documents.Loaded
+	SiteFiles func() []procedure.File // It returns those of Docs, which it only works out once.
+	Seen      func() *engine.Report   // It returns the last report about the hosts, or nil.
+	BreakLock bool
 }
 
 // Scope returns what an advised command needs to work on all hosts of the run. Paths are as they were typed.
-func (a Adviser) Scope() advice.Scope { return a.scope(a.Typed) }
+func (a Adviser) Scope() advice.Scope {
+	if a.Docs == nil {
+		return a.TypedScope()
+	}
+	recall := sync.OnceValues(a.recall)
+	return a.scope(a.Typed, func(playbook string) procedure.Settings {
+		record, _ := recall()
+		return a.advisedSettings(playbook, record, a.Typed)
+	})
+}
+
+// TypedScope is Scope without what earlier runs and a fleet add. It is for the runs that this command starts itself.
+func (a Adviser) TypedScope() advice.Scope { return a.typedScope(*a.Typed) }
+
+func (a Adviser) typedScope(in engine.Invocation) advice.Scope {
+	in.SiteOverlays = nil
+	return a.scope(&in, func(playbook string) procedure.Settings { return a.typedSettings(playbook, &in) })
+}
 
 // scope returns the scope of the run with the paths of an invocation.
-func (a Adviser) scope(in *engine.Invocation) advice.Scope {
+func (a Adviser) scope(in *engine.Invocation, settingsFor func(playbook string) procedure.Settings) advice.Scope {
 	scope := status.ScopeOf(in)
 	scope.Cluster = a.Cluster
 	scope.RunDir = a.RunDir
@@ -65,7 +91,7 @@ func (a Adviser) scope(in *engine.Invocation) advice.Scope {
 
 	var known sync.Map // Hundreds of hosts may advise the same playbook.
 	scope.Settings = func(playbook string) advice.Settings {
-		find, _ := known.LoadOrStore(playbook, sync.OnceValue(func() advice.Settings { return a.settingsFor(playbook, in) }))
+		find, _ := known.LoadOrStore(playbook, sync.OnceValue(func() advice.Settings { return advice.Settings(settingsFor(playbook)) }))
 		return find.(func() advice.Settings)()
 	}
 	return scope
@@ -73,7 +99,7 @@ func (a Adviser) scope(in *engine.Invocation) advice.Scope {
 
 // Repair returns the command of a repair with the flags of the run. It works in any directory, since it is read later.
 func (a Adviser) Repair() advice.Advice {
-	scope := a.scope(a.Origin.Invocation)
+	scope := a.typedScope(*a.Origin.Invocation)
 	scope.Without = a.Typed.Limit // The same hosts are repaired, however they were chosen.
 	if scope.RunDir != "" {
 		scope.RunDir, _ = filepath.Abs(scope.RunDir) // It only fails without a working directory.
@@ -121,7 +147,7 @@ func (a Adviser) DiagnoseCheck(check *engine.Report, runs history.Runs) {
 // DiagnoseForRepair is DiagnoseCheck for somebody who has asked for a repair. The runs of the route have only the
 // limits that the diagnosis has given them. taken has the reports of the steps that the repair has taken.
 func (a Adviser) DiagnoseForRepair(check *engine.Report, runs history.Runs, taken []*engine.Report) {
-	scope := a.Scope()
+	scope := a.TypedScope()
 	access.ReportOwn(check, scope, time.Now())
 	scope.Without = ""
 	circumstances := status.Circumstances(runs, a.isOfCluster(check, runs), scope)
@@ -147,12 +173,37 @@ func exists(file string) bool {
 func (a Adviser) Status(end Ending) status.Cluster {
 	found := a.found(end)
 	found.SetMembers(a.Members)
-	scope := a.scope(a.Origin.Invocation)
+	record, _ := a.recall()
+	isRun := a.Origin.Invocation.BasedOn != advice.CheckOnly && !end.IsCheck
+	if isRun {
+		record = a.withProcedure(record, end.Report)
+	}
+	scope := a.storedScope(record)
+	var next []advice.Advice
 	if end.NeedsAdvice {
-		found.Recommend(end.Report, a.Origin, end.Runs, scope)
+		next = found.Recommend(end.Report, a.Origin, end.Runs, scope)
+	}
+	if isRun || a.dismisses(end.Report) {
+		found.Remember(a.withWork(record, end.Report, next))
 	}
 	found.Diagnose(status.Circumstances(nil, found.Keys().Has, a.withLeftOut(scope, end.Report)))
 	return found
+}
+
+// storedScope returns the scope of the advice that the status keeps. The flags of a check or of an unrelated playbook
+// only stand in for a procedure that is not known yet.
+func (a Adviser) storedScope(record procedure.Record) advice.Scope {
+	in := a.Origin.Invocation
+	return a.scope(in, func(playbook string) procedure.Settings {
+		settings := a.advisedSettings(playbook, record, in)
+		if playbook == in.Identity() || procedure.HasProcedure(in.BasedOn) || !procedure.HasProcedure(playbook) {
+			return settings
+		}
+		if remembered := a.followed(playbook, record, procedure.Settings{}); !remembered.IsEmpty() {
+			return remembered
+		}
+		return settings
+	})
 }
 
 // found returns the result of a run, with the hosts as the check after it has found them.

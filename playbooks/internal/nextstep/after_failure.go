@@ -53,6 +53,8 @@ type Ending struct {
 	Report *engine.Report
 	Check  *engine.Report // It is the check that has followed, or nil.
 
+	IsCheck bool // The report is that of a check which the job has made, and not of its own playbook.
+
 	// These are only set if the run has not done its work, and somebody needs to know what to do.
 	NeedsAdvice bool
 	Runs        history.Runs // The run is among them, with its outcome.
@@ -80,7 +82,7 @@ func (a Adviser) repeats(advised advice.Advice, rep *engine.Report) bool {
 	isNew := func(assignment string) bool {
 		return !slices.Contains(in.Set, assignment) && advice.LifetimeOf(assignment) != advice.Permission
 	}
-	isSameRun := advised.Runs(in.Playbook) && (advised.Limit == in.Limit || HasUnreachableHost(rep))
+	isSameRun := advised.Runs(in.Identity()) && (advised.Limit == in.Limit || HasUnreachableHost(rep))
 	isAboutRun := advised.Run != "" && (advised.Run == rep.Run.ID || advised.Run == a.Origin.Undoes)
 	return (isSameRun || isAboutRun) && !slices.ContainsFunc(advised.Set.List(), isNew)
 }

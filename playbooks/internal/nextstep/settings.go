@@ -1,13 +1,14 @@
 package nextstep
 
 import (
-	"cmp"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"certbook/actions/status"
 	"certbook/engine"
+	"certbook/internal/procedure"
 	"certbook/playbooks"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema"
@@ -16,66 +17,52 @@ import (
 
 // This file decides which overlays and variables of a run go into the command for another playbook.
 
-// settingsFor returns the overlays and variables with which a shipped playbook is advised. The run's own playbook
-// keeps all of them. A rotation, whose stages may be days apart, also gets those of its last run.
-func (a Adviser) settingsFor(playbook string, in *engine.Invocation) advice.Settings {
-	if playbook == in.Playbook {
-		return settingsOf(in)
+// typedSettings returns what a playbook takes of the settings that a run was given. Those of a prune or a rollback were
+// meant for that command alone.
+func (a Adviser) typedSettings(playbook string, in *engine.Invocation) procedure.Settings {
+	own := procedure.Procedure{Playbook: in.Identity(), Settings: settingsOf(in)}
+	switch {
+	case playbook != own.Playbook && playbook != advice.CheckOnly && (in.BasedOn == "prune" || in.BasedOn == "rollback"):
+		return procedure.Settings{}
+	case playbook == own.Playbook && len(in.SiteOverlays) > 0 && a.Load(playbook, advice.Settings(own.Settings)) == nil:
+		own.Settings = own.Without(slices.DeleteFunc(slices.Clone(in.SiteOverlays), fitsOtherPlaybooks)...)
 	}
-	inherited := a.inheritedSettings(playbook, in)
-	if playbook != advice.RotateCA && playbook != advice.RotateSAKey {
-		return inherited
-	}
-	last := a.lastRunOf(playbook)
-	if last == nil {
-		return inherited
-	}
-	if both := combined(settingsOf(last), inherited); a.fits(playbook, both) {
-		return both
-	}
-	return settingsOf(last)
+	return a.fitted(playbook, own)
 }
 
-// combined returns the settings of an earlier run together with the present ones, which win.
-func combined(earlier, present advice.Settings) advice.Settings {
-	nameOfVariable := func(assignment string) string {
-		name, _, _ := strings.Cut(assignment, "=")
-		return name
+// fitted returns what a playbook takes of the settings of a procedure. Its own playbook takes all of them.
+func (a Adviser) fitted(playbook string, p procedure.Procedure) procedure.Settings {
+	if playbook == p.Playbook {
+		return p.Settings
 	}
-	absolutePath := func(file string) string {
-		absolute, _ := filepath.Abs(file) // It only fails without a working directory.
-		return cmp.Or(absolute, file)
+	p.Copy = ""
+	p.Set = advice.LastingFor(p.Playbook, p.Set, advice.ForCluster, advice.ForWork, advice.Permission)
+	if len(p.Gone()) > 0 && len(p.Files) > 0 { // Nobody can tell what would fit.
+		return p.Settings
 	}
-	return advice.Settings{
-		Overlays: appendOnce(earlier.Overlays, present.Overlays, absolutePath),
-		Vars:     appendOnce(earlier.Vars, present.Vars, absolutePath),
-		Set:      appendOnce(earlier.Set, present.Set, nameOfVariable),
-		Exchange: cmp.Or(present.Exchange, earlier.Exchange),
-	}
+	inherited := a.inheritedSettings(playbook, p.Settings)
+	inherited.Outdated = p.Outdated
+	return inherited
 }
 
-// appendOnce joins two lists. An earlier item is left out if a present one has the same key.
-func appendOnce(earlier, present []string, key func(string) string) []string {
-	isRepeated := func(item string) bool {
-		return slices.ContainsFunc(present, func(other string) bool { return key(other) == key(item) })
-	}
-	return append(slices.DeleteFunc(slices.Clone(earlier), isRepeated), present...)
-}
+func isBuiltIn(playbook string) bool { return slices.Contains(playbooks.Names(), playbook) }
+
+func fitsOtherPlaybooks(file string) bool { return !hasNothingForOtherPlaybooks(file) }
 
 // inheritedSettings returns as many settings of a run as another playbook can use, be it only in part.
-func (a Adviser) inheritedSettings(playbook string, in *engine.Invocation) advice.Settings {
-	all := settingsOf(in)
+func (a Adviser) inheritedSettings(playbook string, all procedure.Settings) procedure.Settings {
 	shared := sharedSettings(playbook, all)
-	if len(all.Overlays)+len(all.Vars) == len(shared.Overlays)+len(shared.Vars) {
+	mayReadMore := len(a.InventoryOverlays) > 0 && len(all.Set) > len(shared.Set)
+	if len(all.Overlays)+len(all.Vars) == len(shared.Overlays)+len(shared.Vars) && !mayReadMore {
 		return shared
 	}
-	withFiles := func(overlays, vars []string) advice.Settings {
-		used := documents.UsedByOverlays(playbook, overlays, all.Set)
+	withFiles := func(overlays, vars []string) procedure.Settings {
+		used := documents.UsedByOverlays(playbook, slices.Concat(a.InventoryOverlays, overlays), all.Set)
 		isUnused := func(assignment string) bool {
 			name, _, _ := strings.Cut(assignment, "=")
 			return used[name].Node == nil && !slices.Contains(shared.Set, assignment)
 		}
-		return advice.Settings{Overlays: overlays, Vars: vars, Set: slices.DeleteFunc(slices.Clone(all.Set), isUnused), Exchange: all.Exchange}
+		return procedure.Settings{Overlays: overlays, Vars: vars, Set: slices.DeleteFunc(slices.Clone(all.Set), isUnused), Exchange: all.Exchange}
 	}
 	// The files are first tried together, because the steps of one may need the variables of another.
 	for _, files := range [][]string{all.Overlays, slices.DeleteFunc(slices.Clone(all.Overlays), hasNothingForOtherPlaybooks)} {
@@ -104,47 +91,33 @@ func hasNothingForOtherPlaybooks(file string) bool {
 
 // fits reports whether a shipped playbook compiles with some settings. A step at a place may read a step or
 // a variable that only another playbook has.
-func (a Adviser) fits(playbook string, settings advice.Settings) bool {
-	return slices.Contains(playbooks.Names(), playbook) && a.Compiles(playbook, settings)
+func (a Adviser) fits(playbook string, settings procedure.Settings) bool {
+	return isBuiltIn(playbook) && a.Load(playbook, advice.Settings(settings)) != nil
 }
 
 // DefaultExchange is the default of --exchange, which an advised command does not have to name.
 const DefaultExchange = "certbook-exchange"
 
 // settingsOf returns the settings of an invocation, without the default of --exchange.
-func settingsOf(in *engine.Invocation) advice.Settings {
-	settings := advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set, Exchange: in.Exchange}
-	if filepath.Base(in.Exchange) == DefaultExchange {
-		settings.Exchange = ""
+func settingsOf(in *engine.Invocation) procedure.Settings {
+	settings := procedure.Settings(status.ScopeOf(in).Settings(in.Identity()))
+	if filepath.Base(in.Exchange) != DefaultExchange {
+		settings.Exchange = in.Exchange
 	}
 	return settings
 }
 
-// lastRunOf returns how the last run of a playbook on this cluster was started, or nil. A run that has failed
-// without a change does not count, since its variables may have been the reason.
-func (a Adviser) lastRunOf(playbook string) *engine.Invocation {
-	runs, _ := a.Runs.Runs() // 'certbook status' names logs that cannot be read
-	_, keys := a.Recognize(nil, runs)
-	for _, run := range slices.Backward(runs) {
-		in := run.Origin.Invocation
-		if keys.Has(in) && in.Playbook == playbook && run.Outcome != engine.OutcomeUnchanged {
-			return in
-		}
-	}
-	return nil
-}
-
 // sharedSettings returns those settings of another playbook that a shipped one can use for certain. An overlay
 // that has steps is left out.
-func sharedSettings(playbook string, other advice.Settings) advice.Settings {
-	if !slices.Contains(playbooks.Names(), playbook) {
-		return advice.Settings{}
+func sharedSettings(playbook string, other procedure.Settings) procedure.Settings {
+	if !isBuiltIn(playbook) {
+		return procedure.Settings{}
 	}
 	book, err := documents.ReadPlaybook(playbook)
 	if err != nil {
-		return advice.Settings{}
+		return procedure.Settings{}
 	}
-	shared := advice.Settings{Exchange: other.Exchange}
+	shared := procedure.Settings{Exchange: other.Exchange}
 	for _, file := range other.Overlays {
 		if overlay, err := documents.ReadOverlay(file); err == nil && setsOnlyShippedVariables(overlay) {
 			shared.Overlays = append(shared.Overlays, file)

@@ -44,7 +44,7 @@ func (a Adviser) WarnOfWorkers(rep *engine.Report, workers []string) {
 	default:
 		return
 	}
-	renewal := a.scope(a.Origin.Invocation).Complete(advice.Run(advice.Kubelets))
+	renewal := a.typedScope(*a.Origin.Invocation).Complete(advice.Run(advice.Kubelets))
 	rep.Hosts[master.Host].Findings = append(slices.Clip(master.Findings), warning.With(renewal))
 }
 

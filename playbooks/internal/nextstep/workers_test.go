@@ -4,15 +4,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
+	"certbook/playbooks/internal/documents"
 	"certbook/schema/advice"
-
-	"github.com/stretchr/testify/require"
 )
 
 func TestWarnOfWorkers(t *testing.T) {
@@ -44,7 +45,7 @@ func TestWarnOfWorkers(t *testing.T) {
 		}
 		in := &engine.Invocation{Playbook: advice.Renew, Inventory: "hosts.yaml"}
 		adviser := Adviser{Origin: engine.Origin{Invocation: in}, Typed: in, Runs: history.Dir(t.TempDir()), HasWorkers: c.inInventory != nil}
-		adviser.Compiles = func(string, advice.Settings) bool { return true }
+		adviser.Load = func(string, advice.Settings) *documents.Loaded { return &documents.Loaded{} }
 		if len(c.inInventory) > 0 {
 			known := status.Failed(in, "", time.Now())
 			known.Hosts = []overview.HostCheck{{Host: "m1", Expiry: &expiry}, workerWithDaysLeft("w1", 10), workerWithDaysLeft("renewed", 300)}

@@ -190,7 +190,7 @@ func (c *cluster) hasOnlyWorkers() bool {
 }
 
 func withoutFlags(a advice.Advice) advice.Advice {
-	a.Flags = ""
+	a.Flags, a.Copy, a.Outdated = "", "", ""
 	return a
 }
 

@@ -152,19 +152,21 @@ func ownAdvice(f engine.Finding) advice.Advice {
 // preferKnownFlags returns a function that gives a run the flags that findings have for the same playbook, or else
 // for a renewal. If there are none, it gives those of the scope.
 func preferKnownFlags(hosts []Host, scope advice.Scope) func(advice.Advice) advice.Advice {
-	known := map[string]advice.Words{}
+	known := map[string]advice.Advice{}
 	for _, h := range hosts {
 		for _, f := range h.Findings {
 			for _, a := range []advice.Advice{ownAdvice(f), f.Advised()} {
 				if a.Verb == advice.VerbRun {
-					known[a.Playbook] = a.Flags
+					known[a.Playbook] = a
 				}
 			}
 		}
 	}
 	return func(a advice.Advice) advice.Advice {
 		if a.Verb == advice.VerbRun {
-			a.Flags = cmp.Or(known[a.Playbook], known[advice.Renew], known[advice.Recover])
+			same := known[a.Playbook]
+			a.Copy, a.Outdated = same.Copy, same.Outdated
+			a.Flags = cmp.Or(same.Flags, known[advice.Renew].Flags, known[advice.Recover].Flags)
 		}
 		if a.Flags == "" {
 			return scope.Complete(a)

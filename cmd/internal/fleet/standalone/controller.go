@@ -36,7 +36,8 @@ type Controller struct {
 	// Compiled gets the job and the plan of each cluster that Examine compiles, one at a time. It may be nil.
 	Compiled func(*launch.Job, *engine.Plan)
 
-	lacking map[string][]string // Examine finds for each cluster the assignments that are meant for others.
+	lacking  map[string][]string // Examine finds for each cluster the assignments that are meant for others.
+	playbook string              // Examine has compiled this one. It is "" before that.
 
 	// Locate sets these.
 	listed     []fleet.Cluster // the clusters of Site, whatever Limit says
@@ -110,6 +111,7 @@ func (c *Controller) WriteMetrics(doc *view.FleetDocument, file string) error {
 func (c *Controller) Examine(ctx context.Context, playbook string, trust func(file string) error) error {
 	errs, masters := make([]error, len(c.Fleet.Clusters)), make([][]string, len(c.Fleet.Clusters))
 	cache := &launch.LintCache{}
+	c.playbook = playbook
 	c.assignVariables(ctx, playbook, cache)
 	var turn sync.Mutex
 	compiled := func(job *launch.Job, plan *engine.Plan) {
@@ -248,6 +250,11 @@ func (c *Controller) Plan(ctx context.Context, playbook string, dismiss []string
 	doc, found, err := c.survey(ctx, view.Plan, done, func(cluster work.Cluster) fleet.Report { return cluster.Look(ctx, playbook) })
 	if err != nil {
 		return nil, err
+	}
+	for i, cluster := range c.Fleet.Clusters {
+		for _, warning := range found[i].Warnings {
+			doc.Lacks = append(doc.Lacks, display.Message("warning: %s", display.Message("%s: %s", cluster.Name, warning)))
+		}
 	}
 	c.markUnproven(doc, playbook)
 	c.warn(c.notePlan(playbook, found))

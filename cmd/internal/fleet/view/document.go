@@ -11,6 +11,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
@@ -33,6 +34,9 @@ type FleetDocument struct {
 	recovered         []string // of a check: the clusters that have halted the last rollout, and are healthy again
 
 	RunCommand string `json:"-"` // with which to change the clusters that are due
+	RunInWords string `json:"-"` // It says what is needed if that command cannot be known.
+
+	Lacks []string `json:"-"` // These warnings name the gates and hooks that a planned rollout lacks.
 
 	// ApproveCommand approves the wave that waits. If it is "", the rollout's own command does, with --approve.
 	ApproveCommand string `json:"-"`
@@ -92,9 +96,15 @@ type FleetCluster struct {
 	RunDir    string            `json:"run_dir" doc:"the --run-dir with which resume, rollback and report find its runs"`
 	Run       string            `json:"run,omitempty" doc:"ID of its last run"`
 
-	Overlays []string `json:"-"` // A run of this cluster alone needs them, because they may have its gates.
+	Alone Commands `json:"-"` // It is nil if this machine does not have the documents of the cluster.
 
 	Fix []string `json:"-"` // as in [fleet.Report]; see [FleetDocument.AdviseFixes]
+}
+
+// Commands advises commands for one cluster, which follow its procedure.
+type Commands interface {
+	Check() advice.Advice
+	Renew() advice.Advice // It is zero if the command cannot be known.
 }
 
 // The commands.
@@ -275,7 +285,11 @@ func (c FleetCluster) advice() []string {
 	case c.State == string(fleet.Busy):
 		return []string{display.Message("for details: %s", command("locks", "-i", c.Inventory))}
 	case c.level() == minor && c.State != string(fleet.Waiting), c.level() == urgent, c.State == string(fleet.Unhealthy):
-		return []string{display.Message("for details: %s", command("check", "-i", c.Inventory))}
+		check := command("check", "-i", c.Inventory)
+		if c.Alone != nil {
+			check = c.Alone.Check().Command()
+		}
+		return []string{display.Message("for details: %s", check)}
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"certbook/cmd/internal/fleet"
+	"certbook/schema/advice"
 )
 
 // hostileText is a formula for a spreadsheet, and markup for a page and a ticket.
@@ -151,10 +152,16 @@ func TestMetricsOfSomeClustersKeepThoseOfTheOthers(t *testing.T) {
 	assert.Equal(t, want.String(), got.String())
 }
 
+type withApproval struct{ Commands }
+
+func (withApproval) Renew() advice.Advice {
+	return advice.Advice{Verb: advice.VerbRun, Flags: "-i /etc/certbook/1.yaml -f approval.yaml"}
+}
+
 func TestStarvingClusterIsUrgent(t *testing.T) {
 	d := scene(2, "postponed", "due")
 	d.Rollout.Phase = string(fleet.Incomplete)
-	d.Clusters[1].Overlays = []string{"approval.yaml"}
+	d.Clusters[1].Alone = withApproval{}
 	d.ShowOutlook(fleet.Outlook{WaitsFor: []string{"store-0"}, Starving: []string{"store-1"}})
 	assert.Equal(t, 4, d.ExitCode())
 	assert.False(t, d.Quiet())

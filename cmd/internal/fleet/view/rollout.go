@@ -89,14 +89,12 @@ func (d *FleetDocument) ShowOutlook(o fleet.Outlook) {
 			warning += "\n" + c.Reason
 		}
 		c.State, c.Reason = string(fleet.Urgent), warning
-		c.Next = []string{display.Message("renew it alone at its site, with 'certbook run'")}
-		if c.Inventory != "" {
-			argv := []string{"certbook", "run", "-i", c.Inventory}
-			for _, overlay := range c.Overlays {
-				argv = append(argv, "-f", overlay)
-			}
-			alone := display.Command(engine.Command{Argv: argv}.Line())
-			c.Next = []string{display.Message("to renew it alone: %s", alone)}
+		c.Next = []string{display.Message("renew it alone at its site, with the playbook, overlays and variables of the rollout")}
+		if c.Alone == nil {
+			continue
+		}
+		if renewal := c.Alone.Renew(); renewal.HasCommand() {
+			c.Next = []string{display.Message("to renew it alone: %s", renewal.String())}
 		}
 	}
 }

@@ -50,6 +50,11 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 	if label, command := d.next(s.Language); command != "" {
 		end.WriteString(display.Labeled(label, s.Text(display.Command(command)), s.Width) + "\n")
 	}
+	for _, note := range append([]string{d.RunInWords}, d.Lacks...) {
+		if note != "" {
+			end.WriteString(display.Fix(display.Line(s.Text(note)), s.Width, 2) + "\n")
+		}
+	}
 	for _, way := range d.waysOut(s.Language) {
 		end.WriteString(display.Labeled(way[0], s.Text(display.Command(way[1])), s.Width) + "\n")
 	}

@@ -54,6 +54,7 @@ func (c Cluster) plan(ctx context.Context, playbook string) fleet.Report {
 		out.Plan = saved.New(r.Report, c.Version, r.Origin.Documents, c.Queries).With(c.Set, nil).Digest()
 		out.Reason, _ = report.Planned(r.Report)
 		out.Outline = outline(r.Report)
+		out.Warnings = job.Lacks(r)
 		out.Fix = nil // The reason is now the plan, and no longer the problem that Fix is for.
 	}
 	return out

@@ -25,6 +25,9 @@ func (c Cluster) adviseRepairIfDamaged(ctx context.Context, out fleet.Report, fo
 	byHand := slices.DeleteFunc(slices.Clone(route[:first]), advice.Step.IsAutomatic)
 	out.Fix = nil
 	out.Next = append(sentences(advice.Worded(byHand)), c.repairAdvice(ctx))
+	if slices.ContainsFunc(route, advice.Step.NeedsOwnCommand) {
+		out.Next = sentences(advice.Worded(route))
+	}
 	return out
 }
 

@@ -11,7 +11,7 @@ func nextStage(r *launch.Result) string {
 	for _, host := range r.Report.Order {
 		for _, finding := range r.Report.Hosts[host].Findings {
 			fix := finding.Advised()
-			continues := fix.Runs(advice.RotateCA, advice.RotateSAKey) && fix.Playbook == r.Origin.Playbook
+			continues := fix.Runs(advice.RotateCA, advice.RotateSAKey) && fix.Playbook == r.Origin.Invocation.Identity()
 			if stage := fix.Variable("stage"); continues && (stage == "sign" || stage == "drop") {
 				return stage
 			}

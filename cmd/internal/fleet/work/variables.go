@@ -2,37 +2,53 @@ package work
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/go-multierror"
+
 	"certbook/engine"
+	"certbook/internal/procedure"
 	"certbook/playbooks"
 	"certbook/playbooks/launch"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
 // LackedVariables returns the assignments that the cluster refuses, and for which its documents have no variable.
 func (c Cluster) LackedVariables(ctx context.Context, playbook string) []string {
+	if len(c.Set) == 0 {
+		return nil
+	}
 	o := c.Options
-	planWith := func(set ...string) *engine.Plan {
+	planWith := func(set []string) (*engine.Plan, error) {
 		o.Set, o.Lint, o.Notices = set, true, nil
 		job, err := launch.New(o).Load(ctx, playbook)
 		if err != nil {
-			return nil
+			return nil, err
 		}
-		plan, _ := job.Compile() // Whoever loads the playbook next reports the error.
-		return plan
+		return job.Compile()
 	}
-	all := c.Set
-	if len(all) == 0 || planWith(all...) != nil {
+	_, err := planWith(c.Set)
+	problems, isRefused := errors.AsType[*multierror.Error](err)
+	if !isRefused { // Whoever loads the playbook next reports any other error.
 		return nil
 	}
-	plain := planWith()
-	return slices.DeleteFunc(slices.Clone(all), func(assignment string) bool {
-		name, _, _ := strings.Cut(assignment, "=")
-		hasVariable := func(host string) bool { _, has := plain.Hosts[host].Vars[name]; return has }
-		return plain == nil || slices.ContainsFunc(plain.HostNames(), hasVariable) || planWith(assignment) != nil
+	hasProblem := func(assignment string) bool {
+		return slices.ContainsFunc(problems.Errors, func(problem error) bool {
+			found, ok := errors.AsType[*schema.Diagnostic](problem)
+			return ok && found.Pos.Source != nil && found.Pos.Source.Name == "--set "+procedure.NameIn(assignment)
+		})
+	}
+	plan, err := planWith(slices.DeleteFunc(slices.Clone(c.Set), hasProblem))
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Set), func(assignment string) bool {
+		hasVariable := func(host string) bool { _, has := plan.Hosts[host].Vars[procedure.NameIn(assignment)]; return has }
+		return !hasProblem(assignment) || slices.ContainsFunc(plan.HostNames(), hasVariable)
 	})
 }
 

@@ -1,0 +1,158 @@
+package status
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"certbook/actions/status/internal/threshold"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/internal/procedure"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// The record of a cluster also has the site's procedures, and the work that is pending. Each run brings them up to date
+// when it ends. This file adds the runs that have not: those that were killed, and those of earlier releases.
+
+// Procedures returns what is remembered of the commands for the cluster that a run or a check has seen, including those
+// of a fleet. mayBeMoved is set if the cluster is unknown, but could be a known one with gates or hooks.
+func (s Store) Procedures(seen Cluster, runs history.Runs) (record procedure.Record, mayBeMoved bool) {
+	stored, _ := s.records() // 'certbook status' names the files that cannot be read.
+	known, others := stored.take(seen)
+	known.visit.formerKeys = seen.Keys()
+	record = known.proceduresAfter(runs)
+	if ofFleet := s.proceduresInFleets(seen); ofFleet.AsOf.After(record.AsOf) {
+		for _, p := range ofFleet.Procedures {
+			record = record.WithLast(p)
+		}
+	}
+	hasSteps := func(c Cluster) bool {
+		return slices.ContainsFunc(c.memory.Site.Procedures, procedure.Procedure.HasSteps)
+	}
+	return record, len(others) == len(stored) && slices.ContainsFunc(others, hasSteps)
+}
+
+// Remember gives the result of a run what [Store.Procedures] is to return once that result is saved.
+func (c *Cluster) Remember(record procedure.Record) {
+	record.AsOf = time.Now().UTC()
+	c.memory.Site = record
+}
+
+// proceduresInFleets returns the newest record that a fleet of this run directory has for the inventory of a cluster.
+func (s Store) proceduresInFleets(c Cluster) (newest procedure.Record) {
+	fleetsDir := filepath.Join(filepath.Dir(string(s)), "fleets")
+	fleets, _ := os.ReadDir(fleetsDir) // Most machines have none.
+	for _, fleet := range fleets {
+		dir := filepath.Join(fleetsDir, fleet.Name(), "clusters")
+		clusters, _ := os.ReadDir(dir)
+		for _, cluster := range clusters {
+			c.Given = cluster.Name()
+			found, _ := read(In(filepath.Join(dir, c.Given)).stem(c) + ".json") // Other clusters have no such file.
+			if found.memory.Site.AsOf.After(newest.AsOf) {
+				newest = found.memory.Site
+			}
+		}
+	}
+	return newest
+}
+
+// proceduresAfter returns the stored procedures with what only the logs of the runs know.
+func (c Cluster) proceduresAfter(runs history.Runs) procedure.Record {
+	record := c.memory.Site
+	var last *history.Run
+	for _, r := range runs {
+		in := r.Origin.Invocation
+		isMissed := !r.Running && r.Started.After(c.memory.Site.AsOf) && c.Keys().Has(in)
+		if !isMissed || !countsForStatus(in) || in.Identity() == advice.CheckOnly {
+			continue
+		}
+		last = r
+		_, isKnown := record.Of(in.BasedOn)
+		hasCounted := r.HasReplaced() || r.Postponed || r.Waits || !isKnown && r.Outcome != engine.OutcomeUnchanged
+		mayReplace := r.Origin.Undoes == "" && (!isKnown || !r.Origin.Repair.HasCommand())
+		if procedure.HasProcedure(in.BasedOn) && hasCounted && mayReplace {
+			record = record.WithLast(loggedProcedure(in))
+			record.AsOf = r.Started
+		}
+	}
+	if ofTimer := procedure.Settings(settingsIn(c.memory.Settings)); c.memory.Site.AsOf.IsZero() && len(ofTimer.Paths()) > 0 {
+		renewal, _ := record.Of(advice.Renew) // A timer that was held back has left no log.
+		renewal.Settings, renewal.FromLog = renewal.With(ofTimer), true
+		record = record.With(renewal)
+	}
+	if last != nil && (Stopped{Operation: runs.Operation(last)}).isHeldBack() {
+		if work := loggedWork(last); len(c.Postponed) > 0 || !work.IsRoutine() {
+			record = record.Postponing(work, false)
+		}
+	}
+	return record
+}
+
+func loggedProcedure(in *engine.Invocation) procedure.Procedure {
+	settings := ScopeOf(in).SettingsFor(advice.Run(in.Identity()))
+	settings.Set = slices.DeleteFunc(settings.Set, threshold.IsSetBy)
+	return procedure.Procedure{Playbook: in.Identity(), Settings: procedure.Settings(settings), FromLog: true}
+}
+
+func loggedWork(r *history.Run) procedure.Work {
+	in := r.Origin.Invocation
+	work := procedure.Work{Playbook: in.Identity(), Name: r.Origin.Playbook, Limit: in.Limit, Hosts: r.Hosts, Run: r.ID}
+	work.Settings = procedure.Settings(ScopeOf(in).Settings(in.Identity()))
+	work.Asks = procedure.AsksIn(in.Set)
+	return work
+}
+
+// settingsFor returns the settings with which the status advises a playbook.
+func (c Cluster) settingsFor(playbook string) advice.Settings {
+	if playbook == advice.CheckOnly {
+		return advice.Settings{}
+	}
+	settings, wasAdvised := c.memory.Advised[playbook]
+	if !wasAdvised { // The status compiles no playbook, so it cannot find out which of these fit.
+		settings = c.memory.Advised[advice.Renew]
+		settings.Copy = ""
+		for _, p := range c.memory.Site.Behind(playbook) {
+			if p.Playbook != playbook {
+				p.Copy = ""
+			}
+			settings = settings.With(p.Settings)
+		}
+	}
+	return advice.Settings(settings.For(playbook))
+}
+
+// pendingGoal returns the goal of work that was held back, or has failed.
+func pendingGoal(work procedure.Work, runs history.Runs, scope advice.Scope) goal {
+	scope.Settings = func(string) advice.Settings { return advice.Settings(work.Reviewed()) }
+	i := slices.IndexFunc(runs, func(r *history.Run) bool { return r.ID == work.Run })
+	if i >= 0 && !work.HasFailed { // The log also knows its saved plan, and whether a window has held it back.
+		stopped := Stopped{Operation: runs.Operation(runs[i])}
+		return stopped.goal(scope).heldBackBy(stopped.lastReport())
+	}
+	command := again(&engine.Invocation{Playbook: work.Playbook, Set: work.Set, Limit: work.Limit}, scope)
+	if work.HasFailed {
+		return goal{finish: command.After(display.Message("run %s has failed, and no later run has done its work; try again", work.Run))}
+	}
+	return goal{finish: command.After(display.Message("when nothing holds it back any more, repeat the run"))}
+}
+
+// withPending returns the next steps, followed by the pending work that they do not do.
+func (c Cluster) withPending(steps []advice.Advice, runs history.Runs, scope advice.Scope) []advice.Advice {
+	all := slices.Clone(steps)
+	for _, work := range c.memory.Site.Pending {
+		finish := pendingGoal(work, runs, scope).finish
+		isSame := func(step advice.Advice) bool { return step.Command() == finish.Command() }
+		isAdvised := work.Run == c.memory.Recommended.Run && len(steps) > 0 || slices.ContainsFunc(all, isSame)
+		followsFromFindings := work.IsRoutine() && len(work.Widens) == 0 && len(steps) > 0
+		if !isAdvised && !followsFromFindings {
+			all = append(all, finish)
+		}
+	}
+	if len(all) > len(steps) && len(c.Unfinished) == 0 {
+		all = append(all, c.command(closingCheck()).After(display.Message("or, if nobody wants that work any more")))
+	}
+	return all
+}

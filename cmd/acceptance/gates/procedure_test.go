@@ -1,0 +1,107 @@
+//go:build full
+
+package gates_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// asRenewal is a playbook that counts as a copy of renew, and needs no cluster. It writes the variable text.
+const asRenewal = `version: 1
+name: ours
+based_on: renew
+vars: {text: a, add_sans: []}
+plays:
+- {name: begin, hosts: all, steps: [{place: before_run}]}
+- {name: change, hosts: all, steps: [{id: note, action: write-file, with: {dest: /note, text: '${vars.text}${len(vars.add_sans)}'}}]}
+`
+
+const (
+	ours    = "run ours.yaml -i canary.yaml"
+	lacking = "this run lacks gates or hooks that the cluster's last run had: hold ("
+)
+
+func siteWithProcedure(t *testing.T) row {
+	t.Parallel()
+	r := row{newSite(t), "postpone", "before_run"}
+	r.write("ours.yaml", asRenewal)
+	r.edit(true)
+	r.says(0, ours+" --yes -f gate.yaml")
+	return r
+}
+
+func (s site) says(code int, line string) string {
+	s.Helper()
+	got, said := s.run(line)
+	require.Equal(s, code, got, said)
+	return said
+}
+
+func TestRunNoticesWhatItLacks(t *testing.T) {
+	r := siteWithProcedure(t)
+	require.NotContains(t, r.says(0, ours+" --yes"), "lacks", "nothing would change")
+	require.Empty(t, r.says(0, ours+" --unattended"))
+
+	_, asked := r.answer(ours+" --set text=b", "yes")
+	require.Regexp(t, `to run with those steps: certbook run \S+ours.yaml .*-f \S+gate.yaml --set text=b\nRun this plan\?`, asked)
+	require.Contains(t, r.says(0, "audit show -o json"), lacking)
+	require.NotContains(t, r.says(0, ours+" --yes --set text=c"), "lacks", "the user has gone on without them")
+
+	r.says(0, ours+" --yes -f gate.yaml")
+	require.Equal(t, 2, strings.Count(r.says(0, ours+" --yes --set text=d"), lacking), "at the start and in the summary")
+}
+
+func TestEditedOrMovedOverlayIsNotLacked(t *testing.T) {
+	r := siteWithProcedure(t)
+	r.insert(`{id: other, action: assert, with: {that: true}}`)
+	require.NotContains(t, r.says(0, ours+" --yes -f gate.yaml --set text=b"), "lacks")
+
+	require.NoError(t, os.Rename(r.path("gate.yaml"), r.path("moved.yaml")))
+	require.NotContains(t, r.says(0, "status"), "certbook install-timer")
+	require.NotContains(t, r.says(0, ours+" --yes -f moved.yaml"), "lacks")
+	require.Regexp(t, `certbook install-timer \S+ours.yaml .* -f \S+moved.yaml'`, r.says(0, "status"))
+}
+
+func TestGateThatLosesItsVariableIsLacked(t *testing.T) {
+	r := siteWithProcedure(t)
+	r.write("gate.yaml", `{version: 1, vars: {stage: test}, insert: [{at: before_run, steps: [
+  {id: hold, action: postpone, when: 'vars.stage == "prod"', with: {reason: freeze}}]}]}`)
+	r.says(0, ours+" --unattended -f gate.yaml --set text=b --set stage=prod")
+	status := r.says(3, "status")
+	require.Regexp(t, `certbook run .* --set stage=prod`, status)
+	require.NotContains(t, status, "certbook install-timer")
+	require.Regexp(t, `to run with those steps: .* --set stage=prod`, r.says(0, ours+" --yes -f gate.yaml --set text=b"))
+}
+
+func TestOnlyTheSameWorkFinishesPendingWork(t *testing.T) {
+	r := siteWithProcedure(t)
+	const timer, addSAN = ours + " --unattended -f gate.yaml", " --set add_sans=[a]"
+	r.write("failing.yaml", "{version: 1, name: failing, plays: [{name: a, hosts: all, steps: [{id: a, action: assert, with: {that: false}}]}]}")
+	r.edit(false)
+	r.says(0, timer+addSAN)
+	r.says(1, "run failing.yaml -i canary.yaml --yes")
+	r.says(0, timer)
+	require.Regexp(t, `(?s)repeat the run: .*add_sans.*try again: certbook run \S+failing.yaml`, r.says(3, "status"))
+
+	r.edit(true)
+	r.says(0, timer+addSAN)
+	require.NotContains(t, r.says(3, "status"), "add_sans")
+	r.run("run check --break-lock --yes -i canary.yaml")
+	_, status := r.run("status")
+	require.NotContains(t, status, "failing.yaml")
+}
+
+func TestCommandThatWasNotUndoneStays(t *testing.T) {
+	r := siteWithProcedure(t)
+	r.write("drains.yaml", asRenewal+`- {name: drain, hosts: m1, steps: [{id: drain, action: run-command, with: {argv: ['true']}},
+    {id: smoke, action: assert, with: {that: '${vars.text == "c"}'}}]}`)
+	r.says(5, "run drains.yaml -i canary.yaml --yes")
+	r.says(0, ours+" --yes --set text=b")
+	require.Contains(t, r.says(3, "status"), "is unfinished")
+	r.says(0, "run drains.yaml -i canary.yaml --yes --set text=c")
+	r.says(0, "status")
+}

@@ -1,0 +1,97 @@
+package standalone
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"certbook/actions/status"
+	"certbook/cmd/internal/fleet"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/internal/procedure"
+	"certbook/playbooks/launch"
+	"certbook/schema/advice"
+)
+
+// This file builds the commands that a fleet advises from the procedures of its clusters.
+
+// member advises commands for one cluster alone. It only reads the documents when a command is needed.
+type member struct {
+	*Controller
+	of fleet.Cluster
+}
+
+// scope returns the flags for the cluster. It is false if its documents cannot be read.
+func (m member) scope() (scope advice.Scope, basedOn string, isKnown bool) {
+	o := m.cluster(m.of).Options
+	o.Lint, o.Notices, o.SignKey = true, nil, ""
+	job, err := launch.New(o).Load(context.Background(), cmp.Or(m.playbook, advice.CheckOnly))
+	if err != nil {
+		return advice.Scope{Hosts: []string{"-i", m.of.Inventory}}, "", false
+	}
+	scope = job.Scope()
+	scope.Cluster, scope.RunDir = "", ""
+	if m.RunDir != launch.DefaultRunDir() { // A command finds the procedures of the fleets in its run directory.
+		scope.RunDir = m.RunDir
+	}
+	return scope, job.BasedOn(), true
+}
+
+// Check returns the command that checks the cluster. It has the fleet's overlays, and passes them on in its advice.
+func (m member) Check() advice.Advice {
+	scope, _, _ := m.scope()
+	return scope.Complete(advice.Check()).WithSettings(scope.SettingsFor(advice.Run(advice.CheckOnly)))
+}
+
+// Renew returns the command that renews the cluster as the rollout would, or the zero value if that is unknown.
+func (m member) Renew() advice.Advice {
+	scope, basedOn, isKnown := m.scope()
+	switch set := m.cluster(m.of).Set; {
+	case !isKnown:
+		return advice.Advice{}
+	case basedOn == advice.Renew, basedOn == "":
+		return scope.Again(advice.Run(cmp.Or(basedOn, StoredName(m.playbook)), set...))
+	}
+	return scope.Complete(advice.Run(advice.Renew))
+}
+
+// Procedure returns the settings with which a built-in playbook was rolled out to some clusters, without the overlays
+// that the fleet names. It is false if they differ between the clusters, or cannot be repeated.
+func (c *Controller) Procedure(playbook string, names []string) (_ advice.Settings, isKnown bool) {
+	var found []procedure.Settings
+	for _, of := range c.Fleet.Clusters {
+		if !slices.Contains(names, of.Name) {
+			continue
+		}
+		runs, _ := history.Dir(c.Dir(of.Name)).Runs() // Rollouts report the logs that cannot be read.
+		seen := status.Failed(&engine.Invocation{Cluster: of.Name, Inventory: of.Inventory}, "", time.Now())
+		record, _ := status.In(c.Dir(of.Name)).Procedures(seen, runs)
+		if len(record.Behind(playbook)) == 0 {
+			continue
+		}
+		own, hasOwn := record.Of(playbook)
+		if !hasOwn || len(record.Behind(playbook)) > 1 { // Only the documents tell what fits this playbook.
+			scope, _, _ := member{c, of}.scope()
+			own.Settings = procedure.Settings(scope.SettingsFor(advice.Run(playbook)))
+		}
+		isAddedByRollout := func(assignment string) bool { return procedure.NameIn(assignment) == "exchange" }
+		own.Set = slices.DeleteFunc(slices.Clone(own.Set), isAddedByRollout)
+		for _, file := range own.Files {
+			if file.ByFleet {
+				own.Settings = own.Without(file.Path)
+			}
+		}
+		found = append(found, own.Without(of.Overlays...).Reviewed())
+	}
+	var all procedure.Settings
+	for _, settings := range found {
+		all = all.With(settings)
+	}
+	differs := func(s procedure.Settings) bool {
+		return !slices.Equal(s.Paths(), all.Paths()) || len(s.Without(all.Set...).Set)+len(s.Outdated) > 0
+	}
+	all.Exchange = "" // Each cluster has a directory of its own.
+	return advice.Settings(all), !slices.ContainsFunc(found, differs)
+}

@@ -1,0 +1,89 @@
+package procedure
+
+import (
+	"slices"
+	"strings"
+)
+
+// Work is what one command was to do. If that was held back, or has failed and left nothing to resume, it stays pending
+// until a run does the same work.
+type Work struct {
+	Playbook string `json:"playbook"` // It is as in [Procedure].
+	Name     string `json:"name"`     // The playbook gives itself this name.
+	Settings        // They include the variables that only last for this work.
+
+	Limit string   `json:"limit,omitempty"`
+	Hosts []string `json:"hosts,omitempty"` // It is still to be done on these.
+
+	Asks   []string `json:"asks,omitempty"`   // These assignments ask for a change that is not due, such as add_sans.
+	Widens []string `json:"widens,omitempty"` // Without these assignments, a timer may find nothing due.
+
+	Run       string `json:"run,omitempty"` // It is the ID of the run, which may have no log.
+	HasFailed bool   `json:"failed,omitempty"`
+}
+
+// AsksIn returns those assignments that ask for a change which is not due.
+func AsksIn(assignments []string) []string {
+	return slices.DeleteFunc(slices.Clone(assignments), func(assignment string) bool {
+		return assignment != "force=true" && !slices.Contains([]string{"add_sans", "remove_sans"}, NameIn(assignment))
+	})
+}
+
+// IsRoutine reports whether the work only renews or restores what a check finds due or damaged.
+func (w Work) IsRoutine() bool {
+	routines := []string{"renew", "recover", "restore-ca", "classic"}
+	return slices.Contains(routines, w.Playbook) && len(w.Asks) == 0
+}
+
+// includes reports whether the work does on its hosts all that an earlier one was to do.
+func (w Work) includes(earlier Work) bool {
+	isLacked := func(asked string) bool {
+		if earlier.HasFailed { // Its value may have been the mistake.
+			return !hasVariable(w.Asks, asked)
+		}
+		return !slices.ContainsFunc(w.Asks, func(own string) bool { return len(without(wordsOf(asked), wordsOf(own)...)) == 0 })
+	}
+	wasMoved := w.Name == earlier.Name && strings.Contains(earlier.Playbook, ".") && !exists(earlier.Playbook)
+	isSamePlaybook := w.Playbook == earlier.Playbook || wasMoved
+	return isSamePlaybook && !slices.ContainsFunc(earlier.Asks, isLacked) || w.IsRoutine() && earlier.IsRoutine()
+}
+
+// wordsOf returns the name and the values in an assignment such as add_sans=[a, "b"].
+func wordsOf(assignment string) []string {
+	return strings.FieldsFunc(assignment, func(c rune) bool { return strings.ContainsRune(`=[], "'`, c) })
+}
+
+// seesAllOf reports whether the work has the files and variables that may have made an earlier one due.
+func (w Work) seesAllOf(earlier Work) bool {
+	return len(without(earlier.Paths(), w.Paths()...))+len(without(earlier.Widens, w.Set...)) == 0
+}
+
+// Finishing returns the record after a run that has succeeded, and was not held back. If it is a timer that has found
+// nothing to do, it only proves that its own work is done.
+func (r Record) Finishing(done Work, isIdleTimer bool) Record {
+	var left []Work
+	for _, pending := range r.Pending {
+		if done.includes(pending) && (!isIdleTimer || done.seesAllOf(pending)) {
+			pending.Hosts = without(pending.Hosts, done.Hosts...)
+			if done.Limit == "" || len(pending.Hosts) == 0 {
+				continue
+			}
+		}
+		left = append(left, pending)
+	}
+	r.Pending = left
+	return r
+}
+
+// Postponing returns the record with work that is left to a later run, in place of the earlier tries at it.
+func (r Record) Postponing(w Work, isTimer bool) Record {
+	r = r.Finishing(w, isTimer)
+	r.Pending = append(r.Pending, w)
+	return r
+}
+
+// Dismissing returns the record without some of its pending work.
+func (r Record) Dismissing(isDismissed func(Work) bool) Record {
+	r.Pending = slices.DeleteFunc(slices.Clone(r.Pending), isDismissed)
+	return r
+}

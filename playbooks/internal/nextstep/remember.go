@@ -1,0 +1,106 @@
+package nextstep
+
+import (
+	"slices"
+
+	"certbook/engine"
+	"certbook/engine/report"
+	"certbook/internal/procedure"
+	"certbook/playbooks"
+	"certbook/schema/advice"
+)
+
+// This file decides what the end of a run means for the procedures of its cluster, and for the work that is pending.
+
+// withProcedure returns the record after a run, or after the dry run of a timer or a rollout. Only a run that goes on
+// without a part of the procedure, after its warning, drops that part. Any other run can only add to it.
+func (a Adviser) withProcedure(record procedure.Record, rep *engine.Report) procedure.Record {
+	if !procedure.HasProcedure(a.Origin.Invocation.BasedOn) || a.Origin.Undoes != "" {
+		return record
+	}
+	present, lacking := a.present(), a.lacking(record)
+	known, _ := record.Of(present.Playbook)
+	hasChanged, isHeldBack := hasChangedHosts(rep), len(rep.Holds()) > 0
+	if hasChanged {
+		record = record.Waiving(lacking)
+	}
+	isRepair := a.Origin.Repair.HasCommand() // It has variables of its own, and cannot run a copy.
+	hasOnlyFailed := rep.Outcome != engine.OutcomeOK && !hasChanged && !isHeldBack
+	switch {
+	case isRepair && !known.IsEmpty(), (isRepair || hasOnlyFailed) && !present.HasSteps():
+		return record
+	case hasChanged, isHeldBack && len(lacking) == 0:
+		if !a.leavesWork(rep) { // A ticket was given for this work, and not for the next.
+			present.Outdated = present.ForGates
+		}
+		return record.WithLast(present)
+	}
+	both := known.Adding(present)
+	if len(both.Paths()) > len(present.Paths()) && !a.fits(both.Playbook, both.Settings) {
+		return record
+	}
+	return record.With(both)
+}
+
+// hasChangedHosts reports whether a run has got as far as a change, even if that was rolled back.
+func hasChangedHosts(rep *engine.Report) bool {
+	isChange := func(s *engine.StepReport) bool { return s.Status == engine.StatusChanged && s.Effect == engine.Changes }
+	hasChange := func(host string) bool { return slices.ContainsFunc(rep.Steps[host], isChange) }
+	return rep.Outcome == engine.OutcomeReverted || slices.ContainsFunc(rep.Order, hasChange)
+}
+
+// leavesWork reports whether the run may need another one of its playbook, for other hosts or for the next stage.
+func (a Adviser) leavesWork(rep *engine.Report) bool {
+	in := a.Origin.Invocation
+	needsRun := func(problem report.Note) bool { return problem.Advised().Runs(in.Identity()) }
+	hasEndedEarly := rep.Outcome != engine.OutcomeOK || len(rep.Holds()) > 0
+	return hasEndedEarly || in.Limit != "" || slices.ContainsFunc(report.Problems(rep), needsRun)
+}
+
+// withWork returns the record without the pending work that a run has done, and with that which it has left. next is
+// what the run has recommended.
+func (a Adviser) withWork(record procedure.Record, rep *engine.Report, next []advice.Advice) procedure.Record {
+	in, work := a.Origin.Invocation, a.work(record, rep)
+	isDone := rep.Outcome == engine.OutcomeOK && len(rep.Holds()) == 0
+	mayBeRepeated := slices.ContainsFunc(next, func(step advice.Advice) bool { return step.Runs(work.Playbook, in.SavedPlan) })
+	leavesNothing := rep.Outcome == engine.OutcomeUnchanged || rep.Outcome == engine.OutcomeReverted
+	switch {
+	case a.dismisses(rep):
+		return record.Dismissing(func(procedure.Work) bool { return true })
+	case a.Origin.Undoes != "":
+		return record.Dismissing(func(w procedure.Work) bool { return isDone && w.Run == a.Origin.Undoes })
+	case in.Fleet != "" && (rep.Run.Plan || !isDone): // A rollout keeps track of its own work.
+		return record
+	case isDone:
+		return record.Finishing(work, rep.Run.Plan)
+	case len(rep.Holds()) > 0 && (mayBeRepeated || rep.Outcome == engine.OutcomeOK):
+		return record.Postponing(work, rep.Run.Plan)
+	}
+	// A timer tries again by itself, and a check shows what a refused renewal was to do.
+	wasOnlyRefused := rep.Outcome == engine.OutcomeUnchanged && work.IsRoutine() && len(work.Widens) == 0
+	if leavesNothing && mayBeRepeated && !rep.Run.Plan && !wasOnlyRefused {
+		work.HasFailed = true
+		return record.Postponing(work, false)
+	}
+	return record
+}
+
+// dismisses reports whether the run is 'certbook run check --break-lock', with which a person closes all that is open.
+func (a Adviser) dismisses(rep *engine.Report) bool {
+	isClosingCheck := a.Origin.Invocation.BasedOn == advice.CheckOnly && a.BreakLock && !a.Origin.Repair.HasCommand()
+	return isClosingCheck && !rep.Run.Plan && rep.Outcome == engine.OutcomeOK
+}
+
+// work returns what the run was to do.
+func (a Adviser) work(record procedure.Record, rep *engine.Report) procedure.Work {
+	in := a.Origin.Invocation
+	work := procedure.Work{Playbook: in.Identity(), Name: a.Docs.Playbook.Name.Value, Limit: in.Limit, Hosts: rep.Order, Run: rep.Run.ID}
+	work.Settings = a.typedSettings(work.Playbook, in)
+	if len(rep.Holds()) > 0 || rep.Outcome != engine.OutcomeOK { // The command that repeats it must not lack anything.
+		work.Settings = a.advisedSettings(work.Playbook, record, in)
+	}
+	work.Set, work.Asks = scrubbed(work.Set), procedure.AsksIn(in.Set)
+	isOfSite := func(assignment string) bool { return !playbooks.Declares(procedure.NameIn(assignment)) }
+	work.Widens = slices.DeleteFunc(advice.LastingFor(work.Playbook, work.Set, advice.ForCluster), isOfSite)
+	return work
+}

@@ -1,0 +1,46 @@
+package launch
+
+import (
+	"context"
+
+	"certbook/schema/advice"
+)
+
+// A site's gates and hooks may be in files that only a command line names, and a pasted command may lack them. Such a
+// run is not refused, since scripts must keep working, but it says so before its first change.
+
+// Lacks returns warnings if the run after a plan would change hosts without gates or hooks that the cluster's last run
+// had. Whoever asks a person about that plan shows them directly above the question. The run reports them itself.
+func (j *Job) Lacks(plan *Result) []string {
+	if plan.Outcome == NotDue {
+		return nil
+	}
+	return j.adviser().Lacks()
+}
+
+// warnOfLacking gives a run that is about to begin the warnings of [Job.Lacks], for its log and its summary.
+func (j *Job) warnOfLacking(ctx context.Context, m mode, ctl Control) {
+	if j.skipsStatus || !j.adviser().MayLack() {
+		return
+	}
+	plan := &Result{Outcome: Due}
+	if m.precheck == nil { // The dry run also recognizes a cluster whose inventory has moved.
+		if found, err := j.check(ctx, mode{dryRun: true}, Control{Stop: ctl.Stop, Undiagnosed: true}); err == nil {
+			plan = found
+		}
+	}
+	warnings := j.Lacks(plan)
+	*m.warnings = append(*m.warnings, warnings...)
+	if wasNotAsked := j.options(m).Yes; wasNotAsked {
+		j.warn(warnings...)
+	}
+}
+
+// warnOfLacking prints the warnings of [Job.Lacks] for the runs that a repair proposes.
+func (r *repair) warnOfLacking(steps []proposal) {
+	for _, step := range steps {
+		if step.Advice.Verb == advice.VerbRun {
+			step.job.warn(step.job.adviser().Lacks()...)
+		}
+	}
+}
