@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"certbook/actions/status"
 )
 
 // closing is an overlay whose window closes at a place, if a condition holds and the variable closed is set.
@@ -78,5 +80,21 @@ func TestPostponedHalfway(t *testing.T) {
 		u.requireRenewed(u.path("box/m2/etc/kubernetes/pki"))
 		require.Equal(u, first, u.files("m1"), "it is not renewed twice")
 		require.NotContains(u, u.want(0, u.now, "status").stdout, "only on Sundays")
+	})
+}
+
+// TestHeldBackWork has work that no timer does. Today's program keeps its command, and knows the overlay that it had.
+func TestHeldBackWork(t *testing.T) {
+	eachReleaseSince(t, "0.11.0", func(u *upgrade) {
+		u.masters("--try")
+		u.write("window.yaml", fmt.Sprintf(closing, "before_run", "true"))
+		u.run(u.old, "run --yes --set closed=true --set add_sans=[api.example.com]"+inWindow)
+		const command = `repeat the run: certbook run renew --set 'add_sans=\[api.example.com\]' .*window.yaml --set closed=true`
+		require.Regexp(u, command, u.want(3, u.old, "status").stdout)
+		require.Regexp(u, command, u.want(3, u.now, "status").stdout)
+		require.Contains(u, u.run(u.now, "plan"+hosts).stderr, "lacks gates or hooks that the cluster's last run had: window")
+
+		u.run(u.now, "run --unattended --set closed=true"+inWindow)
+		require.Regexp(u, command, u.want(3, u.now, "status").stdout)
 	})
 }

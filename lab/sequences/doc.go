@@ -61,6 +61,9 @@
 //   - No command brings back a SAN that was rolled back, and no timer gets a limit or a variable for one run.
 //   - The first cluster keeps its files and its unfinished run.
 //
+// Its subtests below gate give a site's gate in five ways, begin a renewal or a rotation, and close the gate. They then
+// follow each chain of offered commands, three deep. No file of a host may change.
+//
 // This command tries more seeds:
 //
 //	go test -tags full -timeout 0 -run TestEveryOffer ./lab/sequences -offers 12

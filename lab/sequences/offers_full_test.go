@@ -26,6 +26,14 @@ var offerSeeds = flag.Int("offers", 2, "how many seeds TestEveryOffer tries; -fi
 // TestEveryOffer pastes every command that a run, a check or the status offers, each from the same state. doc.go has
 // its rules. Sequences with an odd seed read their inventories from standard input.
 func TestEveryOffer(t *testing.T) {
+	for way, giveGate := range waysToGiveAGate {
+		for _, playbook := range []string{"renew", "rotate-ca"} {
+			t.Run("gate/"+playbook+"/"+way, func(t *testing.T) {
+				t.Parallel()
+				followChains(t, playbook, giveGate)
+			})
+		}
+	}
 	for seed := int(*firstSeed); seed < int(*firstSeed)+*offerSeeds; seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
@@ -117,7 +125,7 @@ func newOperator(t *testing.T, usesStdin bool) *operator {
 
 // certbook gives a command line to a shell, and answers the questions of those commands that change something.
 func (o *operator) certbook(line string) *step {
-	if regexp.MustCompile(`^certbook (run|repair|resume|rollback|prune)\b`).MatchString(line) {
+	if regexp.MustCompile(`^certbook (run|repair|resume|rollback|prune|fleet run)\b`).MatchString(line) {
 		line += " --yes"
 	}
 	cmd := exec.CommandContext(o.Context(), "sh", "-c", `inventory=$1; certbook() { "$0" "$@" <"$inventory"; }; `+line, program(o.T), o.inventory)
