@@ -204,11 +204,17 @@ func (s Stopped) newRun(scope advice.Scope) advice.Advice {
 		run.Text = display.Message("it cannot be resumed, because %s was edited; restore that file, or start a new run",
 			file)
 	}
-	if hasMissedCleanup := len(s.Attempts.MissedCleanups(s.Last().Cluster().Has)) > 0; hasMissedCleanup || s.Last().Finished.IsZero() {
-		run.Text = display.Message("%s (the cleanup of the old run has not run, so a node may still be drained)", run.Text)
-	}
 	run.BreakLock = true
-	return run
+	return s.namingCleanup(run)
+}
+
+// namingCleanup adds to the advice to use --break-lock that the operation has not cleaned up, if that is so.
+func (s Stopped) namingCleanup(a advice.Advice) advice.Advice {
+	wasKilled := s.Last().Finished.IsZero()
+	if wasKilled || len(s.Attempts.MissedCleanups(s.Last().Cluster().Has)) > 0 {
+		a.Text = display.Message("%s (the cleanup of the old run has not run, so a node may still be drained)", a.Text)
+	}
+	return a
 }
 
 // again returns the command that starts a run once more, with some more variables.

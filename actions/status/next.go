@@ -1,6 +1,7 @@
 package status
 
 import (
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -20,7 +21,10 @@ import (
 // advise adds what the logs know about the cluster, and what to do. last is its newest run, or nil.
 func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *history.Run, flags string, now time.Time) {
 	site := c.proceduresAfter(runs)
-	if site.AsOf.After(c.Checked) { // A run was killed after the last advice.
+	if files := c.memory.files; len(files) > 0 {
+		site = Store(filepath.Dir(files[0])).withFleets(site, *c)
+	}
+	if site.AsOf.After(c.memory.Site.AsOf) && site.AsOf.After(c.Checked) { // A rollout or a killed run has followed the last advice.
 		c.memory.Advised = nil
 	}
 	c.memory.Site = site
@@ -96,7 +100,7 @@ func (c Cluster) recommendFromLogs(
 	case slices.ContainsFunc(c.route, isRepair) && g.finish.Verb != advice.VerbRepair:
 		g.instead = c.repair(circumstances.Scope).After(display.Message("or repair the cluster"))
 	case g.instead.IsZero() && stopped.Halfway && g.finish.Verb != advice.VerbRepair, len(c.Unfinished) > 1:
-		g.instead = c.finishedByHand()
+		g.instead = stopped.namingCleanup(c.finishedByHand())
 	}
 	return c.choose(g, before, circumstances.Scope)
 }

@@ -23,12 +23,7 @@ func (s Store) Procedures(seen Cluster, runs history.Runs) (record procedure.Rec
 	stored, _ := s.records() // 'certbook status' names the files that cannot be read.
 	known, others := stored.take(seen)
 	known.visit.formerKeys = seen.Keys()
-	record = known.proceduresAfter(runs)
-	if ofFleet := s.proceduresInFleets(seen); ofFleet.AsOf.After(record.AsOf) {
-		for _, p := range ofFleet.Procedures {
-			record = record.WithLast(p)
-		}
-	}
+	record = s.withFleets(known.proceduresAfter(runs), seen)
 	hasSteps := func(c Cluster) bool {
 		return slices.ContainsFunc(c.memory.Site.Procedures, procedure.Procedure.HasSteps)
 	}
@@ -41,8 +36,8 @@ func (c *Cluster) Remember(record procedure.Record) {
 	c.memory.Site = record
 }
 
-// proceduresInFleets returns the newest record that a fleet of this run directory has for the inventory of a cluster.
-func (s Store) proceduresInFleets(c Cluster) (newest procedure.Record) {
+// withFleets returns a record with the newer procedures that the fleets of this run directory have for the inventory of a cluster.
+func (s Store) withFleets(record procedure.Record, c Cluster) procedure.Record {
 	fleetsDir := filepath.Join(filepath.Dir(string(s)), "fleets")
 	fleets, _ := os.ReadDir(fleetsDir) // Most machines have none.
 	for _, fleet := range fleets {
@@ -51,12 +46,15 @@ func (s Store) proceduresInFleets(c Cluster) (newest procedure.Record) {
 		for _, cluster := range clusters {
 			c.Given = cluster.Name()
 			found, _ := read(In(filepath.Join(dir, c.Given)).stem(c) + ".json") // Other clusters have no such file.
-			if found.memory.Site.AsOf.After(newest.AsOf) {
-				newest = found.memory.Site
+			if ofFleet := found.memory.Site; ofFleet.AsOf.After(record.AsOf) {
+				for _, p := range ofFleet.Procedures {
+					record = record.WithLast(p)
+				}
+				record.AsOf = ofFleet.AsOf
 			}
 		}
 	}
-	return newest
+	return record
 }
 
 // proceduresAfter returns the stored procedures with what only the logs of the runs know.
@@ -152,7 +150,7 @@ func (c Cluster) withPending(steps []advice.Advice, runs history.Runs, scope adv
 		}
 	}
 	if len(all) > len(steps) && len(c.Unfinished) == 0 {
-		all = append(all, c.command(closingCheck()).After(display.Message("or, if nobody wants that work any more")))
+		all = append(all, c.command(closingCheck()).After(display.Message("or dismiss all pending work")))
 	}
 	return all
 }

@@ -171,7 +171,7 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 // suitsTimer reports whether a timer with the flags of the last renewal may be suggested. Its overlays may be the
 // reason of a failure, and a timer has no standard input.
 func (c Cluster) suitsTimer() bool {
-	return c.Outcome == engine.OutcomeOK && len(c.Unfinished) == 0 && c.Inventory != "-"
+	return c.Outcome == engine.OutcomeOK && len(c.Unfinished) == 0 && c.Inventory != "-" && !c.memory.isGone
 }
 
 func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {

@@ -46,18 +46,19 @@ func (p Procedure) HasSteps() bool {
 
 // Adding returns the procedure with all that a later one has.
 func (p Procedure) Adding(later Procedure) Procedure {
-	files := slices.Clone(later.Files)
+	files, lacking := slices.Clone(later.Files), later.Lacks(p.Files)
 	for _, file := range p.Files {
+		isSameFile := func(other File) bool { return other.Path == file.Path }
 		switch {
-		case len(later.Lacks([]File{file})) > 0 || !later.Has(file):
-			files = slices.DeleteFunc(files, func(other File) bool { return other.Path == file.Path })
+		case slices.ContainsFunc(lacking, isSameFile) || !later.Has(file):
+			files = slices.DeleteFunc(files, isSameFile)
 			files = append(files, file)
-		default:
+		case !slices.Contains(later.Paths(), file.Path):
 			p.Settings = p.Without(file.Path)
 		}
 	}
 	p.Settings, p.Files = p.With(later.Settings), files
-	p.ForGates = appendOnce(p.ForGates, later.ForGates, NameIn)
+	p.ForGates = mergeAssignments(p.ForGates, later.ForGates)
 	return p
 }
 
@@ -73,9 +74,9 @@ func (s Settings) IsEmpty() bool { return len(s.Paths())+len(s.Set) == 0 }
 func (s Settings) With(later Settings) Settings {
 	isGivenAgain := func(assignment string) bool { return hasVariable(later.Set, assignment) }
 	return Settings{
-		Overlays: appendOnce(s.Overlays, later.Overlays, Absolute),
-		Vars:     appendOnce(s.Vars, later.Vars, Absolute),
-		Set:      appendOnce(s.Set, later.Set, NameIn),
+		Overlays: mergeFiles(s.Overlays, later.Overlays),
+		Vars:     mergeFiles(s.Vars, later.Vars),
+		Set:      mergeAssignments(s.Set, later.Set),
 		Exchange: cmp.Or(later.Exchange, s.Exchange),
 		Copy:     cmp.Or(later.Copy, s.Copy),
 		Outdated: append(slices.DeleteFunc(slices.Clone(s.Outdated), isGivenAgain), later.Outdated...),
@@ -142,12 +143,24 @@ func hasVariable(assignments []string, other string) bool {
 	return slices.ContainsFunc(assignments, func(own string) bool { return NameIn(own) == NameIn(other) })
 }
 
-// appendOnce joins two lists. An earlier item is left out if a later one has the same key.
-func appendOnce(earlier, later []string, key func(string) string) []string {
-	isRepeated := func(item string) bool {
-		return slices.ContainsFunc(later, func(other string) bool { return key(other) == key(item) })
+// mergeAssignments joins two lists of assignments. The later value of a variable takes the place of the earlier one.
+func mergeAssignments(earlier, later []string) []string {
+	isGivenAgain := func(assignment string) bool { return hasVariable(later, assignment) }
+	return append(slices.DeleteFunc(slices.Clone(earlier), isGivenAgain), later...)
+}
+
+// mergeFiles adds to a later list the files that only an earlier one has. The last file wins, so each keeps its place
+// behind the one that it has followed.
+func mergeFiles(earlier, later []string) []string {
+	merged, next := slices.Clone(later), 0
+	for _, file := range earlier {
+		at := slices.IndexFunc(merged, func(other string) bool { return Absolute(other) == Absolute(file) })
+		if at < 0 {
+			at, merged = next, slices.Insert(merged, next, file)
+		}
+		next = max(next, at+1)
 	}
-	return append(slices.DeleteFunc(slices.Clone(earlier), isRepeated), later...)
+	return merged
 }
 
 // without returns a new list that lacks some items.

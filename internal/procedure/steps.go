@@ -25,10 +25,11 @@ func (s Step) isSame(other Step) bool { return s.ID == other.ID && s.Action == o
 
 // Lacks returns those of some earlier files whose gates or hooks the procedure does not have, each with these steps.
 func (p Procedure) Lacks(earlier []File) (lacking []File) {
+	lacksFile := slices.ContainsFunc(earlier, func(file File) bool { return !p.Has(file) }) // Its variables may turn a step on.
 	for _, file := range earlier {
 		isNotMissed := func(step Step) bool {
 			if present, isWritten := p.find(step); isWritten {
-				hasLostSwitch := present.IsOff && len(without(step.Switches, present.Switches...)) > 0
+				hasLostSwitch := present.IsOff && (lacksFile || len(without(step.Switches, present.Switches...)) > 0)
 				return step.IsOff || !hasLostSwitch
 			}
 			return step.IsOff || p.hasVersionOf(file)

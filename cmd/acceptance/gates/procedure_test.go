@@ -100,8 +100,29 @@ func TestCommandThatWasNotUndoneStays(t *testing.T) {
 	r.write("drains.yaml", asRenewal+`- {name: drain, hosts: m1, steps: [{id: drain, action: run-command, with: {argv: ['true']}},
     {id: smoke, action: assert, with: {that: '${vars.text == "c"}'}}]}`)
 	r.says(5, "run drains.yaml -i canary.yaml --yes")
-	r.says(0, ours+" --yes --set text=b")
+	require.Regexp(t, `with those steps: certbook run \S+drains.yaml`, r.says(0, ours+" --yes --set text=b"))
 	require.Contains(t, r.says(3, "status"), "is unfinished")
 	r.says(0, "run drains.yaml -i canary.yaml --yes --set text=c")
-	r.says(0, "status")
+	_, status := r.run("status")
+	require.NotContains(t, status, "is unfinished")
+}
+
+func TestForgottenOverlayKeepsItsPrecedence(t *testing.T) {
+	r := siteWithProcedure(t)
+	r.write("gate.yaml", `{version: 1, vars: {frozen: false}, insert: [{at: before_run, steps: [
+  {id: hold, action: postpone, when: vars.frozen, with: {reason: freeze}}]}]}`)
+	r.write("prod.yaml", `{version: 1, vars: {frozen: true}}`)
+	r.says(0, ours+" --yes -f gate.yaml -f prod.yaml --set text=b")
+	require.Regexp(t, `to run with those steps: .* -f \S+gate.yaml -f \S+prod.yaml`, r.says(0, "plan ours.yaml -i canary.yaml -f gate.yaml --set text=b"))
+}
+
+func TestRolloutNoticesWhatItLacks(t *testing.T) {
+	r := siteWithProcedure(t)
+	r.write("fleet.yaml", "{version: 1, retries: 0, clusters: [{name: production, inventory: production.yaml}]}")
+	r.edit(false)
+	r.says(3, "fleet run fleet.yaml ours.yaml -f gate.yaml --yes")
+	plan := r.says(0, "fleet plan fleet.yaml ours.yaml")
+	require.Regexp(t, `to run with those steps: certbook fleet run fleet.yaml \S+ours.yaml -f \S+gate.yaml\n`, plan)
+	require.Equal(t, 1, strings.Count(plan, "certbook fleet run"))
+	require.Contains(t, r.says(0, "plan ours.yaml -i production.yaml"), lacking, "a command for one cluster knows its fleet")
 }

@@ -57,7 +57,7 @@ func sameHostsWords(given *pflag.FlagSet) func(args ...string) []string {
 	new(options).runDirFlag(common)
 	return func(args ...string) []string {
 		isKept := func(name string) bool {
-			isReplaced := name != "set" && slices.Contains(args, "--"+name)
+			isReplaced := name != "set" && slices.Contains(args, "--"+name) || name == "overlay" && slices.Contains(args, "-f")
 			return common.Lookup(name) != nil && !isReplaced
 		}
 		return slices.Concat([]string{"certbook"}, args, wordsOfFlags(given, isKept))
@@ -121,7 +121,11 @@ func (l job) following(typed overview.Command) overview.Command {
 		if !slices.Contains([]advice.Verb{advice.VerbRun, advice.VerbPlan, advice.VerbRepair}, command.Verb) {
 			return typed(append(command.Arguments(), args...)...)
 		}
-		more := procedure.Settings(scope.SettingsFor(command)).Without(slices.Concat(given.Overlays, given.Vars, given.Set)...)
+		all := procedure.Settings(scope.SettingsFor(command))
+		more := all.Without(slices.Concat(given.Overlays, given.Vars, given.Set)...)
+		if len(more.Overlays)+len(more.Vars) > 0 { // The order of the files matters, so the typed ones keep their places.
+			more.Overlays, more.Vars = all.Overlays, all.Vars
+		}
 		if command.Verb != advice.VerbRepair {
 			command.Copy = more.Copy
 		}

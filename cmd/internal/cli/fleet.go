@@ -167,7 +167,11 @@ func (j *fleetJob) survey(ctx context.Context, look func(ctx context.Context, do
 
 func (j *fleetJob) plan(ctx context.Context, dismiss []string) (*fleetview.FleetDocument, error) {
 	return j.survey(ctx, func(ctx context.Context, done func()) (*fleetview.FleetDocument, error) {
-		return j.Plan(ctx, j.playbook, dismiss, done)
+		doc, err := j.Plan(ctx, j.playbook, dismiss, done)
+		if err == nil && len(doc.Lacks) > 0 {
+			doc.RunInWords = j.rolloutWithSteps(doc.Lacks)
+		}
+		return doc, err
 	})
 }
 
@@ -270,7 +274,9 @@ code is 1 if a cluster is offline or unhealthy, or its run would fail.`,
 			if err != nil {
 				return err
 			}
-			doc.RunCommand = j.runCommand(asGiven)
+			if len(doc.Lacks) == 0 {
+				doc.RunCommand = j.runCommand(asGiven)
+			}
 			doc.AdviseFixes(j.fixCommand)
 			if err := j.print(doc); err != nil || doc.ExitCode() == 3 && !detailed {
 				return err

@@ -15,6 +15,9 @@ import (
 // clusterFlags are the flags of a rollout that the run on each cluster gets.
 var clusterFlags = []string{"overlay", "set", "vars", "exchange", "age-identity", "accept-new", "sudo-password-file", "ssh-config", "sign-key"}
 
+// rolloutFlags are the flags that the command for another rollout repeats.
+var rolloutFlags = append([]string{"limit", "run-dir", "notify", "metrics"}, clusterFlags...)
+
 // pathForm writes a path for a command line. It is either asGiven or absolutePath.
 type pathForm func(path string) string
 
@@ -37,7 +40,7 @@ func (j *fleetJob) runCommand(form pathForm) string {
 	case j.playbook != playbookName(nil): // The default playbook needs no argument.
 		args = append(args, j.playbook)
 	}
-	args = append(args, j.givenFlags(form, append([]string{"limit", "run-dir", "notify", "metrics"}, clusterFlags...)...)...)
+	args = append(args, j.givenFlags(form, rolloutFlags...)...)
 	return fleetCommandLine([]string{"run"}, withoutSecrets(args))
 }
 

@@ -2,11 +2,14 @@ package cli
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
 	"certbook/cmd/internal/fleet"
 	fleetview "certbook/cmd/internal/fleet/view"
+	"certbook/internal/procedure"
+	"certbook/playbooks/launch"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -44,10 +47,33 @@ func (j *fleetJob) adviseRenewal(doc *fleetview.FleetDocument, set ...string) {
 		doc.RunInWords = unknownRollout(advice.Renew)
 		return
 	}
-	renewal := *j
-	renewal.playbook = cmp.Or(settings.Copy, j.playbook)
 	settings.Set = append(settings.Set, set...)
-	doc.RunCommand = strings.TrimSpace(renewal.runCommand(asGiven) + " " + string(advice.Advice{}.WithSettings(settings).Flags))
+	doc.RunCommand = j.rolloutWith(settings)
+}
+
+// rolloutWithSteps says how to roll the playbook out with the gates and hooks that this command lacks.
+func (j *fleetJob) rolloutWithSteps(lacks fleetview.Lacks) string {
+	book, err := launch.ReadPlaybook(j.playbook)
+	if err != nil {
+		return unknownRollout(j.playbook)
+	}
+	settings, isKnown := j.Procedure(book.BasedOn.Value, slices.Concat(slices.Collect(maps.Values(lacks))...))
+	if !isKnown || procedure.Settings(settings).IsEmpty() {
+		return unknownRollout(j.playbook)
+	}
+	typed := procedure.Settings{Overlays: j.docs.Overlays, Vars: j.docs.Vars, Set: j.docs.Set}
+	command := j.rolloutWith(advice.Settings(procedure.Settings(settings).With(typed)))
+	return display.Message("%s: %s", display.Message("to run with those steps"), command)
+}
+
+// rolloutWith returns the command line that rolls the playbook out to the same clusters, with other settings.
+func (j *fleetJob) rolloutWith(settings advice.Settings) string {
+	args := []string{"run", j.file}
+	if playbook := cmp.Or(settings.Copy, j.playbook); playbook != playbookName(nil) {
+		args = append(args, playbook)
+	}
+	kept := slices.DeleteFunc(slices.Clone(rolloutFlags), isAmong("overlay", "vars", "set"))
+	return fleetCommandLine(args, append(j.givenFlags(asGiven, kept...), advice.Advice{}.WithSettings(settings).Flags.List()...))
 }
 
 func unknownRollout(playbook string) string {

@@ -100,7 +100,7 @@ func (a Adviser) Lacks() []string {
 	}
 	return []string{
 		display.Message("this run lacks gates or hooks that the cluster's last run had: %s; "+
-			"to make them permanent, list their overlays under overlays in the inventory", strings.Join(named, "; ")),
+			"the inventory's key overlays makes such steps permanent", strings.Join(named, "; ")),
 		a.commandWith(lacking, record).String(),
 	}
 }
@@ -108,7 +108,12 @@ func (a Adviser) Lacks() []string {
 // commandWith returns the command that does the work of this run with the steps that it lacks, or says that none does.
 func (a Adviser) commandWith(lacking []procedure.File, record procedure.Record) advice.Advice {
 	in, playbook := a.Origin.Invocation, a.Origin.Invocation.Identity()
-	settings := a.followed(playbook, record, a.typedSettings(playbook, in), lacking...)
+	typed := a.typedSettings(playbook, in)
+	known, _ := record.Of(playbook)
+	if slices.ContainsFunc(lacking, func(file procedure.File) bool { return file.Path == known.Copy }) {
+		typed.Copy = known.Copy
+	}
+	settings := a.followed(playbook, record, typed, lacking...)
 	settings.Outdated = settings.Gone() // The user sees the variables beside the warning.
 	scope := a.scope(in, func(string) procedure.Settings { return settings })
 	run := advice.Run(playbook, in.Set...)
@@ -124,6 +129,12 @@ func (a Adviser) commandWith(lacking []procedure.File, record procedure.Record) 
 	if a.Origin.Resumes != "" || slices.ContainsFunc(lacking, isLeftOut) {
 		return advice.Manual(display.Message("no command does this work with all of those steps; " +
 			"every new run can have the steps that an overlay inserts at hook points"))
+	}
+	if in.Fleet != "" { // A command for this cluster alone would bypass the waves.
+		missing := settings.Without(slices.Concat(in.Set, settingsOf(in).Paths())...)
+		missing.Exchange = ""
+		arguments := advice.Run(missing.Copy).WithSettings(advice.Settings(missing)).Arguments()[1:]
+		return advice.Manual(display.Message("to have those steps, add this to the command of the rollout: %s", string(advice.Join(arguments...))))
 	}
 	return command.After(display.Message("to run with those steps"))
 }
@@ -142,18 +153,19 @@ func (a Adviser) advisedSettings(playbook string, record procedure.Record, in *e
 // followed returns the settings of the procedures behind a playbook, together with those that were typed now. The overlays
 // of an inventory become flags if the present inventory is another one, or if they are wanted.
 func (a Adviser) followed(playbook string, record procedure.Record, typed procedure.Settings, wanted ...procedure.File) procedure.Settings {
-	isLeftOut := func(file procedure.File) bool {
-		isTyped := func(path string) bool { return procedure.Absolute(path) == file.Path }
-		return file.Inventory == "" && !slices.ContainsFunc(typed.Paths(), isTyped)
+	isTyped := func(file procedure.File) bool {
+		return slices.ContainsFunc(typed.Paths(), func(path string) bool { return procedure.Absolute(path) == file.Path })
 	}
+	isLeftOut := func(file procedure.File) bool { return file.Inventory == "" && !isTyped(file) }
 	present := procedure.Procedure{Files: slices.DeleteFunc(slices.Clone(a.SiteFiles()), isLeftOut)}
 	var earlier procedure.Settings
-	var replaced []string // The present command has these files, perhaps under other names.
+	var replaced []string // The present command has these files under other names, or through its inventory.
 	for _, p := range record.Behind(playbook) {
 		for _, file := range p.Files {
 			isWanted := file.Inventory != a.Origin.Invocation.Inventory || procedure.Procedure{Files: wanted}.Has(file)
 			switch {
-			case present.Has(file) && file.Path != p.Copy:
+			case isTyped(file), file.Path == p.Copy:
+			case present.Has(file):
 				replaced = append(replaced, file.Path)
 			case file.Inventory != "" && isWanted:
 				p.Settings = procedure.Settings{Overlays: []string{file.Path}}.With(p.Settings)

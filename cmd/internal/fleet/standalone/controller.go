@@ -251,10 +251,9 @@ func (c *Controller) Plan(ctx context.Context, playbook string, dismiss []string
 	if err != nil {
 		return nil, err
 	}
+	doc.Lacks = view.Lacks{}
 	for i, cluster := range c.Fleet.Clusters {
-		for _, warning := range found[i].Warnings {
-			doc.Lacks = append(doc.Lacks, display.Message("warning: %s", display.Message("%s: %s", cluster.Name, warning)))
-		}
+		doc.Lacks.Add(cluster.Name, found[i].Report)
 	}
 	c.markUnproven(doc, playbook)
 	c.warn(c.notePlan(playbook, found))

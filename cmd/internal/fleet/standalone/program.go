@@ -25,6 +25,7 @@ type driver struct {
 	unsaved   bool                     // something has happened that must not be forgotten
 	alarmed   bool
 	changed   int
+	lacks     view.Lacks
 }
 
 func (d *driver) Now() time.Time { return time.Now().UTC() }
@@ -88,6 +89,9 @@ func (d *driver) note(t fleet.Task, report fleet.Report) {
 	d.Progress.Task(t, &report.Result, describe(t, report))
 	for _, warning := range report.Warnings {
 		d.Progress.Line(display.Message("warning: %s", t.Cluster+": "+display.Line(warning)))
+	}
+	if t.Step == fleet.Look {
+		d.lacks.Add(t.Cluster, report)
 	}
 	report.Warnings = nil // The cluster's own log and status keep them.
 	d.unsaved = d.unsaved || t.Step != fleet.Look && t.Step != fleet.Recheck

@@ -108,7 +108,7 @@ func (c *Controller) Roll(ctx context.Context, o Order) (doc *view.FleetDocument
 		return nil, 0, err
 	}
 	d := &driver{Controller: c, Order: o, ctx: ctx, concerned: c.Concerned(StoredName(o.Playbook)), clusters: map[string]fleet.Cluster{}}
-	d.answers = make(chan func(), len(d.concerned))
+	d.answers, d.lacks = make(chan func(), len(d.concerned)), view.Lacks{}
 	for _, cluster := range d.concerned {
 		d.clusters[cluster.Name] = cluster
 	}
@@ -120,6 +120,7 @@ func (c *Controller) Roll(ctx context.Context, o Order) (doc *view.FleetDocument
 		return nil, d.changed, err
 	}
 	doc = c.status(view.Run, d.stored)
+	doc.Lacks = d.lacks
 	if o.Undo != "" { // Its looks have not asked the clusters how they are.
 		return doc, d.changed, nil
 	}

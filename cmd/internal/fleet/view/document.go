@@ -4,6 +4,7 @@ package view
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -34,9 +35,9 @@ type FleetDocument struct {
 	recovered         []string // of a check: the clusters that have halted the last rollout, and are healthy again
 
 	RunCommand string `json:"-"` // with which to change the clusters that are due
-	RunInWords string `json:"-"` // It says what is needed if that command cannot be known.
+	RunInWords string `json:"-"` // It takes the place of that command if this cannot be known, or would lack steps.
 
-	Lacks []string `json:"-"` // These warnings name the gates and hooks that a planned rollout lacks.
+	Lacks Lacks `json:"-"`
 
 	// ApproveCommand approves the wave that waits. If it is "", the rollout's own command does, with --approve.
 	ApproveCommand string `json:"-"`
@@ -99,6 +100,23 @@ type FleetCluster struct {
 	Alone Commands `json:"-"` // It is nil if this machine does not have the documents of the cluster.
 
 	Fix []string `json:"-"` // as in [fleet.Report]; see [FleetDocument.AdviseFixes]
+}
+
+// Lacks has each warning about gates and hooks that a rollout lacks, with the clusters that had them.
+type Lacks map[string][]string
+
+// Add takes that warning from the report of a look. The command after it is for one cluster, and is left out.
+func (l Lacks) Add(cluster string, look fleet.Report) {
+	if len(look.Warnings) > 0 && !slices.Contains(l[look.Warnings[0]], cluster) {
+		l[look.Warnings[0]] = append(l[look.Warnings[0]], cluster)
+	}
+}
+
+func (l Lacks) lines() (list []string) {
+	for _, warning := range slices.Sorted(maps.Keys(l)) {
+		list = append(list, display.Message("warning: %s", display.Message("%s: %s", display.Names(l[warning], 8), warning)))
+	}
+	return list
 }
 
 // Commands advises commands for one cluster, which follow its procedure.
