@@ -94,6 +94,7 @@ func (c *chains) hashes() string {
 
 var (
 	anyOffer = regexp.MustCompile(`(?m)certbook (run|plan|check|repair|resume|status|install-timer|fleet (run|plan|check|status))\b.*$`)
+	asTyped  = strings.NewReplacer("install-timer", "run --unattended", "FILE", "fleet.yaml") // A timer counts with the run that it starts.
 	endQuote = regexp.MustCompile(`^([^']*[^' ])'.*`)
 )
 
@@ -104,7 +105,7 @@ func (c *chains) followOffers(said string, chain []string) {
 		return
 	}
 	for _, offer := range anyOffer.FindAllString(said, -1) {
-		command := strings.Replace(endQuote.ReplaceAllString(offer, "$1"), "install-timer", "run --unattended", 1)
+		command := asTyped.Replace(endQuote.ReplaceAllString(offer, "$1"))
 		link := chain[len(chain)-1] + command
 		if c.followed[link] || strings.Contains(command, "ignore_window=true") {
 			continue
@@ -113,7 +114,9 @@ func (c *chains) followOffers(said string, chain []string) {
 		saved, longer := c.TempDir(), append(slices.Clip(chain), command)
 		c.shell(c.controller, `cp -a runs "$1"`, saved)
 
-		output := c.must(command)
+		done := c.certbook(command)
+		output := done.output
+		require.Contains(c, []int{0, 3, 4}, done.exit, "this is refused: %s\n%s", command, output)
 		require.Equal(c, c.files, c.hashes(), "this chain has passed the gate:\n%s", strings.Join(longer, "\n"))
 		require.NotContains(c, output, "lacks gates")
 		if strings.Contains(output, "postponed") {
