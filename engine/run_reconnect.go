@@ -23,6 +23,7 @@ const (
 // reconnector is a Machine that can replace its connection. The package host describes these methods.
 type reconnector interface {
 	Lost() error
+	Stalls() int
 	Reconnect(ctx context.Context) (mayRetry bool, err error)
 	EndLockSession(ctx context.Context, run string) error
 }
@@ -95,6 +96,14 @@ func (x *execution) watchContact(ctx context.Context, h *hostState) (wasCut func
 	}
 }
 
+// stalls returns how often the connection to a host has been silent for a while, without being lost.
+func (x *execution) stalls(h *hostState) int {
+	if !x.mayReconnect(h) {
+		return 0
+	}
+	return h.conn.(reconnector).Stalls()
+}
+
 // regainContact reconnects to a host if that is needed and allowed. It returns an error if the run has given up.
 func (x *execution) regainContact(ctx context.Context, h *hostState, patience time.Duration) error {
 	h.contact.reconnecting.Lock()
@@ -115,7 +124,7 @@ func (x *execution) regainContact(ctx context.Context, h *hostState, patience ti
 		patience, stop = 0, nil
 	}
 	began := x.Now()
-	intention := display.Message("trying to reconnect for up to %s", display.Duration(max(patience, lastReconnectTime)))
+	intention := display.Message("trying to reconnect for up to %s", display.Duration(cmp.Or(patience, lastReconnectTime)))
 	x.emit(Event{Kind: ConnectionLost, Host: h.name, Error: loss.Error(), Message: intention, Until: began.Add(patience).UTC()})
 
 	waiting, cancel := untilInterrupted(ctx, stop)
@@ -124,7 +133,7 @@ func (x *execution) regainContact(ctx context.Context, h *hostState, patience ti
 	took := x.Now().Sub(began)
 	switch {
 	case err == nil:
-		back := display.Message("%s is back after %s", h.name, display.Duration(took))
+		back := display.Message("%s is back after %s", h.name, display.Duration(max(took, time.Second)))
 		x.emit(Event{Kind: Reconnected, Host: h.name, Message: back, Millis: took.Milliseconds()})
 		return nil
 	case waiting.Err() != nil:

@@ -28,9 +28,10 @@ func (s *stepRun) tryDespiteCuts(ctx context.Context, try func() error) error {
 	needsRepair := false
 	for cuts := 1; ; cuts++ {
 		if err := s.awaitMachines(ctx); err != nil {
+			s.h.noRollback = s.h.noRollback || s.halted(ctx) // Ctrl-C rolls nothing back, not even the rest of the batch.
 			return err
 		}
-		wasCut := s.watchContact(ctx, s.machine())
+		wasCut, stalls := s.watchContact(ctx, s.machine()), s.stalls(s.machine())
 		s.hasActed = false
 		s.hasPassedLock.Store(false)
 		var err error
@@ -44,10 +45,10 @@ func (s *stepRun) tryDespiteCuts(ctx context.Context, try func() error) error {
 			s.hasActed = false
 		}
 		err = s.markLostContact(ctx, err)
-		if ctx.Err() != nil || !s.isSpoiled(ctx, err, wasCut) {
+		if ctx.Err() != nil || !s.isSpoiled(ctx, err, wasCut, stalls) {
 			return err
 		}
-		if err := s.allowRepetition(cuts, err); err != nil {
+		if err := s.allowRepetition(ctx, cuts, err); err != nil {
 			return err
 		}
 		needsRepair = needsRepair || s.hasActed && s.leavesFilesHalfDone()
@@ -58,7 +59,7 @@ func (s *stepRun) tryDespiteCuts(ctx context.Context, try func() error) error {
 
 // isSpoiled reports whether the result of a try says nothing about the step, because a connection was lost. That is so
 // even after a success, since an action may take a failed request for a missing file.
-func (s *stepRun) isSpoiled(ctx context.Context, err error, wasCut func() bool) bool {
+func (s *stepRun) isSpoiled(ctx context.Context, err error, wasCut func() bool, stallsBefore int) bool {
 	commandHasEnded := s.runsCommand() && (err == nil || errors.As(err, new(*ExitError)))
 	isFinal := commandHasEnded || s.holdsRunLock || s.hasActed && s.step.asks()
 	if isFinal {
@@ -66,11 +67,16 @@ func (s *stepRun) isSpoiled(ctx context.Context, err error, wasCut func() bool) 
 	}
 	missesOwnHost := isLostContact(err) && s.mayReconnect(s.h) && s.h.knownLoss(ctx) != nil
 	waitedTooLong := s.hasWaitedForPeer.Swap(false) && err != nil
-	return wasCut() || missesOwnHost || waitedTooLong
+	if wasCut() || missesOwnHost || waitedTooLong {
+		return true
+	}
+	// A silence that the connection has survived may have used up the time of a check. That gets one more try.
+	failedInSilence := err != nil && s.stalls(s.machine()) > stallsBefore
+	return failedInSilence && !s.wasCutOff && s.step.definition(s.h.name).ReadOnly
 }
 
 // allowRepetition returns an error if a try that was cut off must not be repeated. failure may be nil.
-func (s *stepRun) allowRepetition(cuts int, failure error) error {
+func (s *stepRun) allowRepetition(ctx context.Context, cuts int, failure error) error {
 	machine := s.machine()
 	failure = cmp.Or(failure, display.Errorf("the connection to %s was lost", machine.name))
 	if cuts == maxCuts {
@@ -93,12 +99,26 @@ func (s *stepRun) allowRepetition(cuts int, failure error) error {
 		s.isRepeatDue = true
 		return nil
 	}
-	isUndo := s.undoing || s.reverting || s.step.original.isUndo()
-	if isUndo || machine != s.h { // The rest of the rollback, or other hosts, still need the machine.
-		return lostContactError{failure}
+	return lostContactError{s.stopForQuestion(ctx, failure)}
+}
+
+// stopForQuestion ends the command of a step that is not repeated, if it can reach the machine. Otherwise that could
+// still have its effect after the user has looked for it. It returns the error of the step.
+func (s *stepRun) stopForQuestion(ctx context.Context, failure error) error {
+	machine := s.machine()
+	patience := s.reconnectTime(machine)
+	isStillNeeded := s.undoing || s.reverting || s.step.original.isUndo() || machine != s.h
+	if !isStillNeeded { // The host is left as a crash would leave it, so there is nothing to wait for.
+		patience = 0
+		defer func() { _ = machine.contact.giveUp(display.Errorf("the connection to %s was lost", machine.name)) }()
 	}
-	_ = machine.contact.giveUp(display.Errorf("the connection to %s was lost", machine.name))
-	return lostContactError{failure}
+	if machine.lock == nil {
+		return failure
+	}
+	if s.regainContact(ctx, machine, patience) != nil {
+		return display.Errorf("%w; the host ends it within a minute, so wait that long before you check its effect", failure)
+	}
+	return display.Errorf("the connection to %s was lost during this step, which has ended, and may not be safe to repeat", machine.name)
 }
 
 // runsCommand reports whether the step is a command, or the undo of one.
@@ -109,6 +129,9 @@ func (s *stepRun) definitionOfWork() (definition resume.Definition, isApplied bo
 	step := s.source().step
 	definition = step.definition(s.h.name)
 	definition.IsRoutine = definition.IsRoutine || s.inFinally() // A resumed run does not suspect those steps either.
+	if s.step.original.isUndo() {                                // A rollback is resumed by repeating it, and that runs an undo again without asking.
+		definition.IsRoutine, definition.ActsEachTime = true, false
+	}
 	return definition, step.bound(s.h.name).effect == Changes
 }
 

@@ -13,6 +13,9 @@ import (
 
 // fail ends a step that has failed. With on_error: warn, only the step fails; otherwise its host does, too.
 func (s *stepRun) fail(ctx context.Context, err error, res Result) {
+	if loss := s.machine().lostConnection(); loss != nil && s.plan.Run.Plan && s.reconnectTime(s.machine()) > 0 {
+		err = lostContactError{loss} // A plan does not reconnect, but its caller may repeat it.
+	}
 	err = s.explainResumeFailure(ctx, err)
 	failed := Event{Kind: StepFailed, Error: err.Error(), Attempt: s.attempt, Lost: isLostContact(err)}
 	failed.CutOff = failed.Lost || ctx.Err() != nil

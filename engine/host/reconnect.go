@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/crypto/ssh"
+
+	"certbook/schema/display"
 )
 
 // link is the transport for a machine behind SSH. It passes each request to the present connection, which
@@ -40,6 +42,14 @@ func (h *Host) Lost() error {
 	return nil
 }
 
+// Stalls returns how often the present SSH connection has been silent for some seconds.
+func (h *Host) Stalls() int {
+	if l, isRemote := h.transport.(*link); isRemote {
+		return int(l.present.Load().stalls.Load())
+	}
+	return 0
+}
+
 // Reconnect closes the SSH connection, and makes one attempt to open another. The machine must have the same host key
 // as before. Its lock is not taken again. After an error, mayRetry says whether a later attempt makes sense.
 func (h *Host) Reconnect(ctx context.Context) (mayRetry bool, err error) {
@@ -63,7 +73,13 @@ func (h *Host) Reconnect(ctx context.Context) (mayRetry bool, err error) {
 	if err != nil {
 		// A machine that is starting may reject a key for a while. To repeat a password could lock the account.
 		rejectsPassword := hasAnswered.Load() && errors.Is(err, ErrAuth)
-		return !rejectsPassword && !errors.As(err, new(*hostKeyError)), err
+		if rejectsPassword || errors.As(err, new(*hostKeyError)) {
+			return false, err
+		}
+		if fixable, ok := errors.AsType[*display.FixableError](err); ok && FailedStage(err) == StageConnect {
+			err = fixable.Unwrap() // The address was right, and an edited inventory would prevent the resume.
+		}
+		return true, err
 	}
 	l.use(clients, &h.shells)
 	h.shells.reset()

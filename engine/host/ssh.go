@@ -19,6 +19,8 @@ import (
 const (
 	maxSessions         = 8 // per connection; OpenSSH's MaxSessions is 10
 	maxMissedKeepAlives = 3 // unanswered keepalive probes after which a connection is closed
+
+	lateAnswer = 3 * time.Second
 )
 
 // remote is one connection to a machine behind SSH, with a session for each program.
@@ -29,6 +31,7 @@ type remote struct {
 	gone         chan struct{} // closed when the connection has ended
 	tasks        sync.WaitGroup
 	longSessions atomic.Int32 // sessions that remain open, such as that of the lock
+	stalls       atomic.Int32 // So many keepalive probes were answered late.
 	freeSession  func() bool  // ends a session that is not necessary, and reports whether there are any; may be nil
 
 	mu   sync.Mutex
@@ -113,9 +116,12 @@ func (r *remote) sendKeepAlives(every time.Duration) {
 			return
 		case <-tick.C:
 		}
-		answer := make(chan error, 1)
+		answer, sent := make(chan error, 1), time.Now()
 		r.tasks.Go(func() {
 			_, _, err := r.client().SendRequest("keepalive@openssh.com", true, nil)
+			if time.Since(sent) > lateAnswer {
+				r.stalls.Add(1)
+			}
 			answer <- err
 		})
 		timeout := time.NewTimer(maxMissedKeepAlives * every)

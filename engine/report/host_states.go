@@ -68,7 +68,8 @@ func whatIsLeft(h *engine.HostReport, steps []*engine.StepReport, s Style) []str
 	}
 	var failed, remarks, toUndo []string
 	for _, step := range steps {
-		if step.Status == engine.StatusFailed && !step.Tolerated {
+		followsFailure := step.Finally && len(failed) > 0
+		if step.Status == engine.StatusFailed && !step.Tolerated && !followsFailure {
 			failed = append(failed, step.ID)
 		}
 	}

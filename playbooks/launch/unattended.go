@@ -65,7 +65,7 @@ func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job,
 	if err != nil {
 		return nil, j, err
 	}
-	r = j.dryRun(ctx, plan, m, Control{Stop: ctl.Stop, Workers: ctl.Workers}, noLog)
+	r = j.dryRunDespiteReset(ctx, plan, m, Control{Stop: ctl.Stop, Workers: ctl.Workers})
 	if recovery := j.recovery(ctx, plan, r); recovery != nil {
 		return recovery.runIfDue(ctx, ctl)
 	}
@@ -98,6 +98,19 @@ func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job,
 		r, err = j.run(ctx, mode{unattended: true, precheck: r.Report}, ctl)
 	}
 	return r, j, err
+}
+
+// dryRunDespiteReset repeats a dry run once if it has lost a connection, so that one reset does not cost a timer its turn.
+func (j *Job) dryRunDespiteReset(ctx context.Context, plan *engine.Plan, m mode, ctl Control) *Result {
+	hasLoss := false
+	r := j.dryRun(ctx, plan, m, ctl, func(e engine.Event) error {
+		hasLoss = hasLoss || e.Lost
+		return nil
+	})
+	if hasLoss {
+		return j.dryRun(ctx, plan, m, ctl, noLog)
+	}
+	return r
 }
 
 // onlyWorkersFail reports whether a dry run has found changes, and has failed only on workers. Among hundreds,

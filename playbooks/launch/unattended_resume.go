@@ -25,7 +25,7 @@ func (j *Job) resumeAfterLoss(ctx context.Context, ctl Control) (*Result, error)
 	if err != nil {
 		return nil, nil //nolint:nilerr // Somebody has to answer a question, which 'certbook resume' asks.
 	}
-	look := resumed.dryRun(ctx, plan, m, Control{Stop: ctl.Stop, Undiagnosed: true}, noLog)
+	look := resumed.dryRunDespiteReset(ctx, plan, m, Control{Stop: ctl.Stop, Undiagnosed: true})
 	if look.Err != nil && look.Outcome != Offline {
 		j.warn(display.Message("run %s cannot be resumed now: %v", resumed.origin.Resumes, look.Err))
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -161,6 +162,29 @@ func TestReconnectDuringARollback(t *testing.T) {
 	require.NoFileExists(t, f.path("conf-m1"))
 }
 
+func TestReconnectRepeatsTheUndoOfALaterRollback(t *testing.T) {
+	f := newFarHosts(t, "1m", playOnM1("{id: order, action: run-command, with: {argv: ['true'], undo: [sh, DIR/block]}}"))
+	require.Zero(t, f.run("--yes").Ends(t))
+	runs, err := filepath.Glob(f.path("runs/[0-9]*"))
+	require.NoError(t, err)
+	rollback := f.start("rollback", filepath.Base(runs[0]), "--yes")
+	f.awaitStart(rollback, 1)
+	f.cutters["m1"].cut(reset)
+	f.awaitStart(rollback, 2)
+	f.write("open", "")
+	require.Zero(t, rollback.Ends(t))
+}
+
+func TestReconnectIsNotNeededAfterAShortSilence(t *testing.T) {
+	f := newFarHosts(t, "1m", playOnM1(writesConf, "{id: wait, action: wait-for, with: {argv: [sh, DIR/block], within: 10s}}"))
+	run := f.run("--yes")
+	f.awaitStart(run, 1)
+	f.cutters["m1"].pauseAfter(0, 25*time.Second)
+	f.write("open", "")
+	require.Zero(t, run.Ends(t))
+	require.NotContains(t, run.Errors.String(), "was lost")
+}
+
 func TestReconnectAsksWhereAResumeWould(t *testing.T) {
 	const daemon = "{id: daemon, action: run-command, with: {argv: [sh, DIR/daemon], undo: ['true']}}"
 	f := newFarHosts(t, "1m", playOnM1(daemon, blocksOrder))
@@ -170,10 +194,11 @@ func TestReconnectAsksWhereAResumeWould(t *testing.T) {
 	f.cutters["m1"].cut(unheard)
 	require.Equal(t, 5, run.Ends(t))
 	require.Regexp(t, `(?s)--done m1/block.*--again m1/block`, run.Errors.String())
+	require.NoError(t, exec.Command("flock", "-n", f.path("running"), "true").Run(), "the command has ended")
 	require.NotZero(t, f.run("--unattended").Ends(t))
 	require.Len(t, f.read("starts"), 1)
 
-	resumed := f.start("resume", "--yes", "--again", "m1/block") // The host still has the session of the lock.
+	resumed := f.start("resume", "--yes", "--again", "m1/block")
 	f.awaitStart(resumed, 2)
 	f.write("open", "")
 	require.Zero(t, resumed.Ends(t))
@@ -232,18 +257,32 @@ func TestReconnectWaitsAsLongAsItsStepUntilCtrlC(t *testing.T) {
 	require.Contains(t, run.Errors.String(), "the wait for it was interrupted")
 }
 
+func TestReconnectInTheCheckOfATimer(t *testing.T) {
+	f := newFarHosts(t, "1m", playOnM1(blocksQuery, writesConf))
+	f.write("block", "echo >>DIR/starts; until [ -e DIR/open ]; do sleep 0.1; done")
+	run := f.run("--unattended")
+	f.awaitStart(run, 1)
+	f.cutters["m1"].cut(reset)
+	f.write("open", "")
+	require.Zero(t, run.Ends(t))
+	require.Equal(t, "new", f.read("conf-m1"))
+}
+
 func TestReconnectGivesUpAndATimerResumes(t *testing.T) {
 	const gate = `{id: frozen, action: run-command, on: controller, with: {argv: [cat, DIR/frozen], read_only: true, log_output: true}},
   {id: gate, action: assert, with: {that: '${steps.frozen.stdout == ""}', message: frozen, attention: true}}`
+	const mutes = "{id: mute, action: run-command, on: controller, with: {argv: [sh, -c, 'echo >>DIR/mutes'], harmless: true}}"
 	const finally = `, finally: [
   {id: enable, action: run-command, on: controller, with: {argv: [touch, DIR/enabled], harmless: true}},
   {id: tell, action: run-command, on: controller, on_error: warn, with: {argv: [touch, DIR/told], harmless: true}}]`
-	f := newFarHosts(t, "1s", playOnM1(gate, writesConf, blocksSafe)+finally)
+	blocksRun := strings.Replace(blocksQuery, "action:", "when: '!run.dry', action:", 1)
+	f := newFarHosts(t, "1s", playOnM1(gate, writesConf, mutes, blocksRun)+finally)
 	f.write("frozen", "")
 	run := f.run("--unattended")
 	bringBack := f.takeAway(run)
 	require.Equal(t, 5, run.Ends(t))
 	require.FileExists(t, f.path("told"))
+	require.Contains(t, run.Out.String(), "failed at step block")
 	require.Contains(t, run.Errors.String(), "enable on controller: it waits for the resume")
 
 	bringBack()
@@ -254,7 +293,7 @@ func TestReconnectGivesUpAndATimerResumes(t *testing.T) {
 	f.write("frozen", "")
 	require.Zero(t, f.run("--unattended").Ends(t))
 	require.FileExists(t, f.path("enabled"))
-	require.Len(t, f.read("starts"), 2)
+	require.Len(t, f.read("mutes"), 2)
 }
 
 // TestReconnectBetweenAKeyAndItsCertificate cuts a renewal off after it has renamed only the first of its new files.

@@ -136,12 +136,14 @@ func isPartlyUndone(s Step) bool { return s.IsCommand && s.Applied && s.outdated
 
 // mayCutConnection reports whether to repeat a step could cut the connection again, and so end every resumed run in
 // the same way. That is so if the step was the last one to act before the host was lost, and acts whenever it runs. A
-// routine step or an idempotent command gets a second try, because the network is the more likely cause.
+// routine step, an idempotent command, or one that has finished on another machine gets a second try,
+// because the network is the more likely cause.
 func (p *Progress) mayCutConnection(s Step) bool {
 	lostAt := slices.IndexFunc(p.Steps, func(other Step) bool { return other.Losses > 0 })
 	for _, last := range slices.Backward(p.Steps[:lostAt+1]) {
 		if last.beganChange() && !last.ReadOnly {
-			getsSecondTry := s.IsRoutine || s.IsCommand && s.Idempotent
+			hasFinishedElsewhere := s.OnOtherMachine && s.hasResult()
+			getsSecondTry := s.IsRoutine || hasFinishedElsewhere || s.IsCommand && s.Idempotent
 			isSuspect := !getsSecondTry || p.Steps[lostAt].Losses > 1
 			return last.ID == s.ID && isSuspect && (s.IsCommand || s.RestartsEachTime)
 		}
