@@ -39,7 +39,7 @@ func removalsOfMasters(ctx context.Context, p engine.Probe, members, servers gat
 			return m.Name == pod.Node && m.Healthy
 		})
 		if pod.Node != "" && slices.Contains(servers.missed, pod.Address) && !hasHealthyMember {
-			offer(pod.Node, "kubectl --kubeconfig "+kubeapi.AdminConf+" delete node "+pod.Node)
+			offer(pod.Node, "kubectl --kubeconfig "+kubeapi.AdminConf+" delete node --ignore-not-found "+pod.Node)
 		}
 	}
 	return sentences
