@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"certbook/actions/status"
 )
 
 // closing is an overlay whose window closes at a place, if a condition holds and the variable closed is set.
