@@ -95,12 +95,17 @@ type foreseenRestart struct {
 	prepare preparation
 }
 
-// earlyCheck is the check before the first change, on one host.
+// earlyCheck is the check before the first change, on one host. Its two questions share one pass through the steps,
+// because each must see the forecast as it is at the step in question.
 type earlyCheck struct {
 	*foresight
-	plays    []PlannedPlay // The first of these is about to begin.
+	plays []PlannedPlay // The first of these is about to begin.
+
+	// These fields are for the question whether a process would start again.
+	doubtful []*stepRun // the steps up to the last restart; none if no restart is in doubt
 	restarts []foreseenRestart
 
+	// These fields are for the question whether a verification would fail.
 	lacksRestart bool     // A step verifies the use of files, and so far no step would restart anything for it.
 	firstWriter  *stepRun // It is the first step that would write a file.
 }
@@ -118,19 +123,19 @@ func (x *execution) checkHostBeforeChanges(ctx context.Context, plays []PlannedP
 	defer c.forget()
 	omitsRestart := slices.ContainsFunc(steps, (*stepRun).omitsRestart)
 	c.lacksRestart = omitsRestart && slices.ContainsFunc(steps, (*stepRun).verifiesUse)
-	doubtful := c.stepsUpToDoubtfulRestart(ctx)
+	c.doubtful = c.stepsUpToDoubtfulRestart(ctx)
 
-	for i, s := range steps {
-		checksStart := i < len(doubtful) && c.forecast.UnknownFrom() == ""
-		if !checksStart && !c.lacksRestart {
-			break
+	for _, s := range steps {
+		var err error
+		switch {
+		case c.asksAboutStart(s):
+			err = c.judgeStartAndVerification(ctx, s)
+		case c.lacksRestart:
+			err = c.judgeVerification(ctx, s)
+		default: // Both questions are settled.
+			continue
 		}
-		// The files of a step that may restart something itself do not matter to a verification.
-		isNeeded := s.changesOwnHost() && (checksStart || !s.mayCauseRestart())
-		if isNeeded || s.step.spec.Postpones {
-			_ = c.check(ctx, s) // A step without a result is in the forecast as undecided.
-		}
-		if err := c.refusalOf(ctx, s, checksStart); err != nil {
+		if err != nil {
 			s.refuse(ctx, err)
 			return nil
 		}
@@ -138,8 +143,8 @@ func (x *execution) checkHostBeforeChanges(ctx context.Context, plays []PlannedP
 			return c.restarts // Nothing behind a closed gate is refused.
 		}
 	}
-	sawAll := c.forecast.UnknownFrom() == "" && !slices.ContainsFunc(doubtful, c.waitsForItsPlay)
-	h.areRestartsChecked = len(doubtful) == 0 || sawAll
+	sawAll := c.forecast.UnknownFrom() == "" && !slices.ContainsFunc(c.doubtful, c.waitsForItsPlay)
+	h.areRestartsChecked = len(c.doubtful) == 0 || sawAll
 	return c.restarts
 }
 
@@ -163,16 +168,34 @@ func (c *earlyCheck) stepsUpToDoubtfulRestart(ctx context.Context) (steps []*ste
 	return steps
 }
 
-// refusalOf returns why a step is refused, or nil.
-func (c *earlyCheck) refusalOf(ctx context.Context, s *stepRun, checksStart bool) error {
-	if c.lacksRestart {
-		if err := c.refusalOfVerification(ctx, s); err != nil {
-			return err
-		}
+// asksAboutStart reports whether a doubtful restart is at this step or after it, and can still be foreseen.
+func (c *earlyCheck) asksAboutStart(s *stepRun) bool {
+	return slices.Contains(c.doubtful, s) && c.forecast.UnknownFrom() == ""
+}
+
+// foresee adds a step to the forecast if its files matter, or if it is a gate.
+func (c *earlyCheck) foresee(ctx context.Context, s *stepRun, filesMatter bool) {
+	if filesMatter || s.step.spec.Postpones {
+		_ = c.check(ctx, s) // A step without a result is in the forecast as undecided.
+	}
+}
+
+// judgeVerification returns why a step is refused, if only the verification is in question. The files of a step that
+// may restart something itself do not matter to that.
+func (c *earlyCheck) judgeVerification(ctx context.Context, s *stepRun) error {
+	c.foresee(ctx, s, s.changesOwnHost() && !s.mayCauseRestart())
+	return c.refusalOfVerification(ctx, s)
+}
+
+// judgeStartAndVerification returns why a step is refused, while a restart is in doubt. Any file may matter to that.
+func (c *earlyCheck) judgeStartAndVerification(ctx context.Context, s *stepRun) error {
+	c.foresee(ctx, s, s.changesOwnHost())
+	if err := c.refusalOfVerification(ctx, s); err != nil {
+		return err
 	}
 	// A plan only warns if the play goes on without the host, because no run would follow a plan that has failed.
 	isOnlyWarned := s.plan.Run.Plan && s.play.continues() && s.play.maxFailures > 0
-	if !checksStart || !c.canJudgeRestart(s) || isOnlyWarned {
+	if !c.canJudgeRestart(s) || isOnlyWarned {
 		return nil
 	}
 	return c.refusalOfRestart(ctx, s)
@@ -203,6 +226,7 @@ func (c *earlyCheck) refusalOfRestart(ctx context.Context, s *stepRun) error {
 // step that needs a restart for them, before any step may have made one.
 func (c *earlyCheck) refusalOfVerification(ctx context.Context, s *stepRun) error {
 	switch {
+	case !c.lacksRestart: // This question is settled.
 	case c.firstWriter == nil: // A restart at this point would come too early.
 		if len(c.result(s).changes) > 0 && !s.mayCauseRestart() {
 			c.firstWriter = s

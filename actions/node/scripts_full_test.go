@@ -10,5 +10,5 @@ import (
 
 func TestEachShell(t *testing.T) {
 	hosttest.EachShell(t, TestKubeletReachesAPI, TestFirstTool, TestListWithoutTool,
-		TestShowUnit, TestShowUnitOnRHEL7, TestTurnedAway)
+		TestShowUnit, TestShowUnitOnRHEL7, TestRejected)
 }

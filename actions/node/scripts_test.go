@@ -54,8 +54,8 @@ printf '%s\n' LoadState=loaded ActiveState=active InvocationID=ab ExecMainStartT
 	require.Equal(t, "1000", u.Invocation, "the time of the start takes the place of its ID")
 }
 
-// TestTurnedAway reads the kubelet's logs of static pods.
-func TestTurnedAway(t *testing.T) {
+// TestRejected reads the kubelet's logs of static pods.
+func TestRejected(t *testing.T) {
 	h, at := nodetest.TempHost(t)
 	now := time.Now()
 	const pods = "/var/log/pods/kube-system_"

@@ -214,7 +214,7 @@ func (s *simulation) do(ctx context.Context, _ *fleet.Fleet, c fleet.Cluster, t 
 	return r, ctx.Err()
 }
 
-func (s *simulation) standings(d *document, q question) (list []fleet.Standing, _ error) {
+func (s *simulation) reviewClusters(d *document, q reviewRequest) (list []fleet.Standing, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range d.concerned {
@@ -235,7 +235,7 @@ func (s *simulation) begun() []string {
 
 // site returns a site whose work is simulated.
 func (w *world) site(name string, sim *simulation) *site {
-	return &site{name: name, file: w.file, playbooks: map[string]string{"renew": "renew"}, do: sim.do, standings: sim.standings, log: slog.New(slog.DiscardHandler), client: w.client,
+	return &site{name: name, file: w.file, playbooks: map[string]string{"renew": "renew"}, do: sim.do, reviewClusters: sim.reviewClusters, log: slog.New(slog.DiscardHandler), client: w.client,
 		examine: func(context.Context, []fleet.Cluster) error { return nil }}
 }
 

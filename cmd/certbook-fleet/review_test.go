@@ -42,7 +42,7 @@ func TestHaltOutlastsRetentionAndAnAbsentSite(t *testing.T) {
 		}
 		return sim.do(ctx, f, c, t)
 	}
-	a.standings = func(_ *document, q question) ([]fleet.Standing, error) {
+	a.reviewClusters = func(_ *document, q reviewRequest) ([]fleet.Standing, error) {
 		if absent.Load() {
 			return nil, errors.New("the disk is away")
 		}

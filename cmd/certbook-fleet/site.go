@@ -26,13 +26,13 @@ const looksPerSite = 10
 // site does the tasks for the clusters that one controller reaches. Temporal only chooses among what
 // is configured here.
 type site struct {
-	name      string
-	file      string            // the document
-	playbooks map[string]string // by the names that tasks may have: a built-in playbook, or a path
-	do        func(context.Context, *fleet.Fleet, fleet.Cluster, fleet.Task) (fleet.Report, error)
-	examine   func(context.Context, []fleet.Cluster) error // their inventories
-	standings func(*document, question) ([]fleet.Standing, error)
-	log       *slog.Logger
+	name           string
+	file           string            // the document
+	playbooks      map[string]string // by the names that tasks may have: a built-in playbook, or a path
+	do             func(context.Context, *fleet.Fleet, fleet.Cluster, fleet.Task) (fleet.Report, error)
+	examine        func(context.Context, []fleet.Cluster) error // their inventories
+	reviewClusters func(*document, reviewRequest) ([]fleet.Standing, error)
+	log            *slog.Logger
 
 	fleet     string         // its name
 	variables []string       // the names of those that a rollout may set

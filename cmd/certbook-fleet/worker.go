@@ -74,7 +74,7 @@ collects their results.`,
 				return runner.Do(ctx, c, t)
 			}
 			s.examine = examine
-			s.standings = readStandings
+			s.reviewClusters = reviewRunDirs
 			s.log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
 			if s.client, err = conn.dial(cmd.Context(), slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn})); err != nil {
 				return err

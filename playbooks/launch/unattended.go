@@ -72,31 +72,10 @@ func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job,
 	if r, err = j.lookBehindGates(ctx, r, m, ctl); err != nil {
 		return nil, j, err
 	}
-
-	hasWork := r.Outcome == Due || j.onlyWorkersFail(r)
-	refusal := j.cleanupRefusal(j.missedCleanups())
-	switch {
-	case refusal != nil && (hasWork || r.Outcome.OK() || r.Outcome == Busy || r.Outcome == Waiting): // No waiting would lift it.
-		r.Outcome, r.Err, r.Next = Failed, refusal, nil
-		r.check = j.checkAfterRun(ctx, r, m, ctl)
-	case hasWork:
-		r.Outcome, r.Err = j.mayRun(ctx, plan, r.Report)
-		r.Next = nil
-		if r.Outcome == Failed {
-			r.Report.Outcome, r.Report.Err = engine.OutcomeUnchanged, r.Err
-			r.check = j.checkAfterRun(ctx, r, m, ctl)
-			j.addAdvice(r, m)
-		}
-	}
-	if r.Outcome == Busy || r.Outcome == Interrupted {
+	if j.settleWithoutRun(ctx, plan, r, m, ctl) {
 		return r, j, nil
 	}
-	if r.Outcome != Due {
-		j.concludeCheck(ctx, r) // It may still find a reason for a run.
-	}
-	if r.Outcome == Due {
-		r, err = j.run(ctx, mode{unattended: true, precheck: r.Report}, ctl)
-	}
+	r, err = j.run(ctx, mode{unattended: true, precheck: r.Report}, ctl)
 	return r, j, err
 }
 
@@ -111,6 +90,45 @@ func (j *Job) dryRunDespiteReset(ctx context.Context, plan *engine.Plan, m mode,
 		return j.dryRun(ctx, plan, m, ctl, noLog)
 	}
 	return r
+}
+
+// settleWithoutRun reports whether no run follows a dry run. If so, it makes r the result of this try.
+func (j *Job) settleWithoutRun(ctx context.Context, plan *engine.Plan, r *Result, m mode, ctl Control) bool {
+	hasWork := r.Outcome == Due || j.onlyWorkersFail(r)
+	hasNoOtherFailure := hasWork || r.Outcome.OK() || r.Outcome == Busy || r.Outcome == Waiting
+	refusal := j.cleanupRefusal(j.missedCleanups())
+	switch {
+	case refusal != nil && hasNoOtherFailure: // No waiting would lift this refusal.
+		r.Outcome, r.Err, r.Next = Failed, refusal, nil
+		r.check = j.checkAfterRun(ctx, r, m, ctl)
+		j.concludeCheck(ctx, r)
+		return true
+	case hasWork:
+		return j.holdBackWork(ctx, plan, r, m, ctl)
+	case r.Outcome == Busy, r.Outcome == Interrupted: // There is nothing to publish yet.
+		return true
+	}
+	j.concludeCheck(ctx, r)
+	takesOverLocks := r.Outcome == Due // Only a run can clean up after the one that has abandoned them.
+	return !takesOverLocks
+}
+
+// holdBackWork reports whether the work that a dry run has found may not be done now. If so, it gives r the reason.
+func (j *Job) holdBackWork(ctx context.Context, plan *engine.Plan, r *Result, m mode, ctl Control) bool {
+	outcome, reason := j.mayRun(ctx, plan, r.Report)
+	if outcome == Due {
+		return false
+	}
+	r.Outcome, r.Err, r.Next = outcome, reason, nil
+	if outcome == Failed {
+		r.Report.Outcome, r.Report.Err = engine.OutcomeUnchanged, reason
+		r.check = j.checkAfterRun(ctx, r, m, ctl)
+		j.addAdvice(r, m)
+	}
+	if outcome != Busy { // A busy cluster is tried again first.
+		j.concludeCheck(ctx, r)
+	}
+	return true
 }
 
 // onlyWorkersFail reports whether a dry run has found changes, and has failed only on workers. Among hundreds,

@@ -4,12 +4,17 @@ import (
 	"bytes"
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 
 	"certbook/actions/kube/input"
 
 	"gopkg.in/yaml.v3"
 )
+
+// This file edits one entry of a YAML mapping in its text, so that all other bytes stay as they are. A mapping is
+// either a block, with an entry on each line, or in flow style, as in {a: 1, b: 2}. Each edit returns the new text,
+// or false if the layout is too unusual for it.
 
 // source is text with the offsets of its lines.
 type source struct {
@@ -132,67 +137,96 @@ func (s source) eol() string {
 	return "\n"
 }
 
-func (s source) set(m *yaml.Node, p pair) ([]byte, bool) {
-	flow := m.Style&yaml.FlowStyle != 0
-	if k, v := input.Entry(m, p.key); k != nil {
-		if start, end, ok := s.token(v); ok {
-			return s.replace(start, end, scalar(p.value, v.Style, flow)), true
-		}
-		start, end, _, ok := s.block(k)
-		at, _ := s.offset(k)
-		if flow || !ok || start > at {
-			return nil, false
-		}
-		return s.replace(at, end, p.key+": "+scalar(p.value, 0, false)+s.eol()), true
+func (s source) insert(at int, text string) []byte { return s.replace(at, at, text) }
+
+func isInFlowStyle(mapping *yaml.Node) bool { return mapping.Style&yaml.FlowStyle != 0 }
+
+// blockLine returns an entry as a line of a block, without its indentation.
+func (s source) blockLine(p pair) string { return p.key + ": " + scalar(p.value, 0, false) + s.eol() }
+
+// set gives a key of a mapping its value. A new key becomes the first one.
+func (s source) set(mapping *yaml.Node, p pair) ([]byte, bool) {
+	switch key, value := input.Entry(mapping, p.key); {
+	case key != nil:
+		return s.replaceValue(mapping, key, value, p)
+	case isInFlowStyle(mapping):
+		return s.addToFlow(mapping, p)
 	}
-	if flow {
-		at, ok := s.offset(m)
-		if !ok || s.data[at] != '{' {
-			return nil, false
-		}
-		text := quote(p.key) + ": " + quote(p.value)
-		if len(m.Content) > 0 {
-			text += ", "
-		}
-		return s.replace(at+1, at+1, text), true
+	return s.addToBlock(mapping, p)
+}
+
+func (s source) replaceValue(mapping, key, value *yaml.Node, p pair) ([]byte, bool) {
+	if start, end, isOneToken := s.token(value); isOneToken {
+		return s.replace(start, end, scalar(p.value, value.Style, isInFlowStyle(mapping))), true
 	}
-	if len(m.Content) == 0 {
+	// The old value may have several lines, so the whole entry is written again after its indentation.
+	keyStart, _ := s.offset(key)
+	_, entryEnd, _, ok := s.block(key)
+	if !ok || isInFlowStyle(mapping) {
 		return nil, false
 	}
-	at, ok := s.offset(m.Content[0])
+	return s.replace(keyStart, entryEnd, s.blockLine(p)), true
+}
+
+func (s source) addToFlow(mapping *yaml.Node, p pair) ([]byte, bool) {
+	brace, ok := s.offset(mapping)
+	if !ok || s.data[brace] != '{' {
+		return nil, false
+	}
+	entry := quote(p.key) + ": " + quote(p.value)
+	if len(mapping.Content) > 0 {
+		entry += ", "
+	}
+	return s.insert(brace+len("{"), entry), true
+}
+
+// addToBlock puts an entry where the first key is. That key moves to the next line, and keeps its column.
+func (s source) addToBlock(mapping *yaml.Node, p pair) ([]byte, bool) {
+	if len(mapping.Content) == 0 {
+		return nil, false
+	}
+	firstKey := mapping.Content[0]
+	at, ok := s.offset(firstKey)
 	if !ok {
 		return nil, false
 	}
-	indent := strings.Repeat(" ", m.Content[0].Column-1)
-	return s.replace(at, at, p.key+": "+scalar(p.value, 0, false)+s.eol()+indent), true
+	indent := strings.Repeat(" ", firstKey.Column-1) // Columns count from 1.
+	return s.insert(at, s.blockLine(p)+indent), true
 }
 
-func (s source) remove(m *yaml.Node, key string) ([]byte, bool) {
-	k, v := input.Entry(m, key)
-	if k == nil {
+// nodesPerEntry is 2, because the content of a mapping has its keys and values in turn.
+const nodesPerEntry = 2
+
+// remove removes a key of a mapping, with its value.
+func (s source) remove(mapping *yaml.Node, name string) ([]byte, bool) {
+	key, value := input.Entry(mapping, name)
+	if key == nil {
 		return s.data, true
 	}
-	if m.Style&yaml.FlowStyle == 0 {
-		start, end, first, ok := s.block(k)
-		if !ok || !first || len(m.Content) <= 2 {
-			return nil, false
-		}
-		return s.replace(start, end, ""), true
+	if isInFlowStyle(mapping) {
+		return s.removeFromFlow(mapping, key, value)
 	}
-	start, ok := s.offset(k)
-	_, end, ok2 := s.token(v)
-	if !ok || !ok2 {
+	start, end, beginsLine, ok := s.block(key)
+	isOnlyEntry := len(mapping.Content) == nodesPerEntry // Without it, the block would be null.
+	if !ok || !beginsLine || isOnlyEntry {
 		return nil, false
 	}
-	for i := 0; i < len(m.Content); i += 2 {
-		if m.Content[i] == k && i+2 < len(m.Content) {
-			end, ok = s.offset(m.Content[i+2])
-			return s.replace(start, max(start, end), ""), ok
-		}
+	return s.replace(start, end, ""), true
+}
+
+// removeFromFlow removes an entry with the comma after it. The last entry takes the comma before it instead.
+func (s source) removeFromFlow(mapping, key, value *yaml.Node) ([]byte, bool) {
+	start, hasStart := s.offset(key)
+	_, end, hasEnd := s.token(value)
+	if !hasStart || !hasEnd {
+		return nil, false
+	}
+	if next := slices.Index(mapping.Content, key) + nodesPerEntry; next < len(mapping.Content) {
+		nextStart, ok := s.offset(mapping.Content[next])
+		return s.replace(start, max(start, nextStart), ""), ok
 	}
 	comma := bytes.LastIndexByte(s.data[:start], ',')
-	brace := bytes.LastIndexByte(s.data[:start], '{')
-	if comma > brace {
+	if isInThisMapping := comma > bytes.LastIndexByte(s.data[:start], '{'); isInThisMapping {
 		start = comma
 	}
 	return s.replace(start, end, ""), true

@@ -19,11 +19,15 @@ import (
 
 // Check is 'certbook check'. Unless warn is empty, certificates that expire within this time are due.
 func (c Cluster) Check(ctx context.Context, warn string) fleet.Report {
-	c.Control.Workers = true
-	r, err := c.read(ctx, "check", warn)
+	job, err := c.loadOther(ctx, "check")
 	if err != nil {
 		return failure(err)
 	}
+	r, err := job.Check(ctx, warn, launch.Control{Stop: c.Control.Stop, Workers: true, Undiagnosed: true})
+	if err != nil {
+		return failure(err)
+	}
+	job.Diagnose(r) // Only a check of all hosts has what the diagnosis needs.
 	out, found := reportOf(r), overview.New(r.Report, time.Now())
 	if r.Outcome.OK() || found.Urgency() == certs.Urgent {
 		out = judge(found)

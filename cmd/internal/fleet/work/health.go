@@ -60,7 +60,7 @@ func (c Cluster) probeHealth(ctx context.Context, lastWave bool, suspects, dismi
 	c.SiteOverlays = nil // They may name steps of the playbook that is rolled out, which this one does not have.
 	hasJustEnded := func(ch *change) bool { return ch.Proof == proofPending && time.Since(ch.ended) < settleTime }
 	for {
-		r, err := c.read(ctx, file, "")
+		r, err := c.read(ctx, file)
 		if err != nil {
 			return failure(err)
 		}

@@ -16,7 +16,7 @@ import (
 func (c Cluster) Look(ctx context.Context, playbook string) fleet.Report {
 	out := c.plan(ctx, playbook)
 	if out.Expires.IsZero() && out.Outcome != fleet.Offline && out.Outcome != fleet.Interrupted { // not every playbook looks at certificates
-		if r, err := c.read(ctx, "check", ""); err == nil {
+		if r, err := c.read(ctx, "check"); err == nil {
 			checked := reportOf(r)
 			out.Expires, out.Due = checked.Expires, checked.Due
 		}
@@ -60,16 +60,23 @@ func (c Cluster) plan(ctx context.Context, playbook string) fleet.Report {
 	return out
 }
 
-// read plans a playbook other than the one that is rolled out, and so without the flags for that.
-func (c Cluster) read(ctx context.Context, playbook, warn string) (*launch.Result, error) {
-	c.Overlays, c.Vars, c.Set, c.SignKey, c.Queries, c.AnyVariables = nil, nil, nil, "", false, true
-	job, err := launch.New(c.Options).Load(ctx, playbook)
+// read plans a playbook other than the one that is rolled out.
+func (c Cluster) read(ctx context.Context, playbook string) (*launch.Result, error) {
+	job, err := c.loadOther(ctx, playbook)
 	if err != nil {
 		return nil, err
 	}
-	r, err := job.Check(ctx, warn, launch.Control{Stop: c.Control.Stop, Workers: c.Control.Workers, Undiagnosed: c.Control.Workers})
-	if err == nil && c.Control.Workers { // Only a check of all hosts has what the diagnosis needs.
-		job.Diagnose(r)
-	}
-	return r, err
+	return job.Check(ctx, "", launch.Control{Stop: c.Control.Stop})
+}
+
+// loadOther loads a playbook without the flags that were given for the one that is rolled out.
+func (c Cluster) loadOther(ctx context.Context, playbook string) (*launch.Job, error) {
+	options := c.Options
+	options.Overlays = nil
+	options.Vars = nil
+	options.Set = nil
+	options.Queries = false
+	options.SignKey = ""        // A check writes no log.
+	options.AnyVariables = true // The inventory may set variables of the playbook that is rolled out.
+	return launch.New(options).Load(ctx, playbook)
 }

@@ -88,7 +88,7 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 		}
 	}
 	if rec.Running == nil {
-		if before, err := c.read(ctx, "check", ""); err == nil { // the run says what is wrong
+		if before, err := c.read(ctx, "check"); err == nil { // the run says what is wrong
 			found := overview.New(before.Report, time.Now())
 			rec.Running = running(found)
 			rec.Damage = append(damageIn(found), outagesIn(found)...)
