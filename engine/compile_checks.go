@@ -258,8 +258,12 @@ func (b *builder) warnOfMisleadingTexts() {
 			warnings = append(warnings, language.Misleading(value)...)
 		}
 	}
+	slices.Sort(warnings)
 	for _, text := range warnings {
 		b.warn(text)
+		if !b.errs.Empty() { // There will be no plan to carry the warning, and it may explain one of the errors.
+			b.errs.Add(schema.Pos{}, "%s", text)
+		}
 	}
 }
 

@@ -71,9 +71,11 @@ func (b *builder) stepForItem(step *PlannedStep, written schema.Step, host Plann
 // evaluateItems returns the items of a step on a host. ok is false after an error.
 func (b *builder) evaluateItems(written schema.Step, host PlannedHost) (items []any, ok bool) {
 	errsBefore := b.errs.Len()
-	scope := b.scope(host)
 	isKnown := true
-	evaluate := func(code string, at language.Places) (any, bool) { return b.evaluateInEach(code, at, scope, host) }
+	evaluate := func(code string, at language.Places) (any, bool) {
+		const advice = "list every possible item and choose with when, as in item in steps.ID.OUTPUT, or loop in the script of one run-command"
+		return b.evaluateBeforeRun("each", advice, code, at, host)
+	}
 	onUnknown := func(part schema.Value) *yaml.Node {
 		isKnown = false
 		return part.Node
@@ -90,17 +92,17 @@ func (b *builder) evaluateItems(written schema.Step, host PlannedHost) (items []
 	return items, b.errs.Len() == errsBefore
 }
 
-// evaluateInEach returns the value of one ${...} in the list of items. ok is false after an error.
-func (b *builder) evaluateInEach(code string, at language.Places, scope language.Scope, host PlannedHost) (value any, ok bool) {
-	e := b.compileExpression(code, at, scope)
+// evaluateBeforeRun returns the value of one ${...} at the key "each" or "on". advice is for an expression that needs
+// the run. ok is false after an error.
+func (b *builder) evaluateBeforeRun(key, advice, code string, at language.Places, host PlannedHost) (value any, ok bool) {
+	e := b.compileExpression(code, at, b.scope(host))
 	switch {
 	case e == nil: // The error in the expression was reported.
 	case e.Secret != "":
-		b.errs.Add(at(0), "each: %s is secret, but the log names the items", e.Secret)
+		b.errs.Add(at(0), "%s: %s is secret, but the log names the items and the machine of a step", key, e.Secret)
 	case host.readsInvalidVariable(e): // Any error in the variable was reported.
 	case !e.Static():
-		b.errs.Add(at(0), "each: %q is only known during the run; the items can depend on vars, host, groups and run; "+
-			"list every possible item and choose with when, as in item in steps.ID.OUTPUT, or loop in the script of one run-command", code)
+		b.errs.Add(at(0), "%s: %q is only known during the run; %[1]s can depend on vars, host, groups and run; %[3]s", key, code, advice)
 	default:
 		value, err := b.budget.Evaluate(e, b.valuesBeforeRun(host))
 		if err != nil {
@@ -164,9 +166,9 @@ func itemName(item any, index int) string {
 	if number, ok := item.(int); ok {
 		name = strconv.Itoa(number)
 	}
-	_, secretsFound := schema.Scrub("", name)
+	_, hidden := schema.Redact("", name)
 	isShortLine := name == display.Line(name) && utf8.RuneCountInString(name) <= maxItemNameLength
-	if name == "" || !isShortLine || secretsFound > 0 {
+	if name == "" || !isShortLine || len(hidden) > 0 {
 		return fmt.Sprintf("item %d", index+1)
 	}
 	return name

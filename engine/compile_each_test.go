@@ -143,7 +143,7 @@ func TestBrokenEach(t *testing.T) {
 	step := func(each, rest string) string {
 		return "  - {id: a, action: put, each: " + each + ", with: {key: '" + rest + "'}}\n"
 	}
-	wrong(t, step("'${¦steps.x.have}'", "k"), `each: "steps.x.have" is only known during the run; the items can depend on vars, host, groups and run; list every possible item and choose with when, as in item in steps.ID.OUTPUT, or loop in the script of one run-command`)
+	wrong(t, step("'${¦steps.x.have}'", "k"), `each: "steps.x.have" is only known during the run; each can depend on vars, host, groups and run; list every possible item and choose with when, as in item in steps.ID.OUTPUT, or loop in the script of one run-command`)
 	wrong(t, step("'${vars.¦nope}'", "k"), `no variable "nope" (known: own)`)
 	wrong(t, step("¦'${nil}'", "k"), "want a list, not empty")
 	wrong(t, step("[a, ¦a]", "k"), `each: two items have the name "a"`)

@@ -25,10 +25,17 @@ func (b *builder) compileSteps(steps []schema.Step, play PlannedPlay) []PlannedS
 	for _, written := range steps {
 		spec, known := b.specs[written.ID.Value]
 		if !known { // The unknown action was reported. Expressions that read this step must not add more errors.
+			if canCheckCondition := written.When != nil && written.Each == nil && len(hosts) > 0; canCheckCondition {
+				b.stepID = written.ID.Value
+				b.compileCondition(*written.When, b.scope(play.vars[hosts[0]]))
+			}
 			b.earlierSteps[written.ID.Value] = anyResultType()
 			continue
 		}
 		step := b.newPlannedStep(written, spec)
+		if written.On != nil {
+			b.chooseMachine(step, written, play)
+		}
 		if !b.bindToHosts(step, written, hosts, play.vars) {
 			return compiled
 		}
@@ -79,32 +86,28 @@ func (b *builder) newPlannedStep(written schema.Step, spec Spec) *PlannedStep {
 		b.errs.Add(written.Action.Pos, "on_error: warn is not allowed for %s: "+
 			"without the lock, another run could change the cluster at the same time", step.Action)
 	}
-	if written.On != nil {
-		step.On = written.On.Value
-		b.checkOtherMachine(written, spec)
-	}
 	b.linkToPlace(step)
 	step.hasOwnCondition = step.written.When != nil && b.isOwn(step.written.When.Pos)
 	return step
 }
 
 // checkOtherMachine reports an error if a step cannot run on the machine that its key "on" names.
-func (b *builder) checkOtherMachine(step schema.Step, spec Spec) {
-	name, pos := step.On.Value, step.On.Pos
+func (b *builder) checkOtherMachine(step *PlannedStep, pos schema.Pos) {
+	name := step.On
 	_, isHost := b.Inventory.Hosts[name]
 	_, isGroup := b.Inventory.Members(name)
 	switch {
-	case !spec.Anywhere:
+	case !step.spec.Anywhere:
 		needsOwnHost := func(action string) bool { return !b.Registry[action].Anywhere }
 		able := slices.DeleteFunc(slices.Sorted(maps.Keys(b.Registry)), needsOwnHost)
-		b.errs.Add(pos, "on: only %s can run on another machine, not %s", strings.Join(able, ", "), step.Action.Value)
+		b.errs.Add(pos, "on: only %s can run on another machine, not %s", strings.Join(able, ", "), step.Action)
 	case name == Controller && isHost:
 		b.errs.Add(pos, "on: %q is this machine, but the inventory has a host of that name, too; rename the host", name)
 	case name == Controller: // A group of that name does no harm, because "on" never names a group.
 	case isHost:
 		b.reportRefusedSettings(name)
 	case isGroup:
-		b.errs.Add(pos, "on: %q is a group; name one host", name)
+		b.errs.Add(pos, "on: %q is a group; name one host, as in ${groups.%[1]s[0]}", name)
 	default:
 		names := append(slices.Sorted(maps.Keys(b.Inventory.Hosts)), Controller)
 		b.errs.Add(pos, "on: no host %q in inventory %s%s", name, b.Inventory.Source.Name, schema.Suggest(name, names))

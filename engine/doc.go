@@ -186,7 +186,7 @@
 // passed to a command on standard input; Compile reports any other use as an error. At
 // run time, a secret that a command has printed is rejected as an argument too. Secret
 // values, in all forms in which they may be written, and anything that looks like a
-// key, a token or a password ([schema.Scrub]) are removed from events and the [Report].
+// key, a token or a password ([schema.Redact]) are removed from events and the [Report].
 //
 // # Imports
 //

@@ -123,6 +123,7 @@ func (s *stepRun) describeByArguments(report *StepReport) {
 		action, _ = s.newAction() // The run reports an error, if the step's condition holds.
 	}
 	if action == nil {
+		report.Subject = commandLineOf(s.step.args["argv"])
 		return
 	}
 	arguments := reflect.Indirect(reflect.ValueOf(argumentsOf(action)))
@@ -132,6 +133,9 @@ func (s *stepRun) describeByArguments(report *StepReport) {
 	for field, value := range arguments.Fields() {
 		if field.Tag.Get("subject") == "true" {
 			report.Subject = value.String()
+			if argv, isCommand := reflect.TypeAssert[[]string](value); isCommand {
+				report.Subject = Command{Argv: argv}.Line()
+			}
 		}
 		if verb := field.Tag.Get("verb"); verb != "" && !value.IsZero() {
 			report.Verb = verb
@@ -164,7 +168,7 @@ func (s *stepRun) dependsOnPending(e *language.Expression) string {
 		ids = slices.Sorted(maps.Keys(s.h.results))
 	}
 	for _, id := range ids {
-		if s.result(s.h.name, id).status.isOpen() {
+		if result := s.result(s.h.name, id); result.status.isOpen() && !isKnownOfPlace(result, e) {
 			return id
 		}
 	}
@@ -183,6 +187,14 @@ func (s *stepRun) dependsOnPending(e *language.Expression) string {
 		}
 	}
 	return ""
+}
+
+// isKnownOfPlace reports whether a result is that of a place whose hooks are sure to run, and has all that an expression
+// reads. After a command, a plan only does not know what else will change there.
+func isKnownOfPlace(result *stepResult, e *language.Expression) bool {
+	change, _ := result.outputs.(placeChange)
+	mayDiffer := []string{"hosts", "certificates", "files", "restarts", "backup", "failed"}
+	return change.Active && !slices.ContainsFunc(mayDiffer, func(output string) bool { return e.Members[output] })
 }
 
 // confiner is implemented by a Machine that may be simulated in a directory of the controller, as in the sandbox.

@@ -300,6 +300,9 @@ func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 		}
 	}
 	s.Verb = spec.verbFor(s.Changes...)
+	if e.Undoes != "" && quotesUser(e.Action) {
+		s.Verb, s.Object = "revert", "step"
+	}
 	return s
 }
 

@@ -148,11 +148,11 @@ func TestElsewhereInAPlan(t *testing.T) {
 
 func TestElsewhereErrors(t *testing.T) {
 	for step, want := range map[string]string{
-		"put, on: m4":             `book.yaml:7:30: on: no host "m4" in inventory hosts.yaml; did you mean`,
-		"put, on: controler":      `did you mean "controller"?`,
-		"put, on: masters":        `book.yaml:7:30: on: "masters" is a group; name one host`,
-		"put, on: '${host.name}'": `on: no host "${host.name}" in inventory hosts.yaml`,
-		"set, on: m2":             `book.yaml:7:30: on: only command, follow, look, put can run on another machine, not set`,
+		"put, on: m4":              `book.yaml:7:30: on: no host "m4" in inventory hosts.yaml; did you mean`,
+		"put, on: controler":       `did you mean "controller"?`,
+		"put, on: masters":         `book.yaml:7:30: on: "masters" is a group; name one host`,
+		"put, on: '${host.name}x'": `on: no host "m1x" in inventory hosts.yaml`,
+		"set, on: m2":              `book.yaml:7:30: on: only command, follow, look, put can run on another machine, not set`,
 	} {
 		_, err := compiler(t, one("  - {id: a, action: "+step+", with: {key: a}}\n")).Compile()
 		require.ErrorContains(t, err, want)

@@ -20,18 +20,27 @@ func eventWithout(s *secret.Set, e Event) Event {
 		removed += found
 		return text
 	}
+	prose := func(key, text string) string {
+		text, found := s.CleanProse(key, text)
+		removed += found
+		return text
+	}
+	if quotesUser(e.Action) {
+		clean = prose
+	}
+	e.Origin = originWithout(e.Origin, prose)
 	e.Before = s.Hash(e.Path, e.Before) // The hashes come first, because they need the real path.
 	e.After = s.Hash(e.Path, e.After)
-	e.Message = clean("", e.Message)
-	e.Error = clean("", e.Error)
-	e.Printed = clean("", e.Printed)
-	e.Argv = clean("", e.Argv)
+	e.Message = prose("", e.Message)
+	e.Error = prose("", e.Error)
+	e.Printed = prose("", e.Printed)
+	e.Argv = prose("", e.Argv)
 	e.Path = clean("", e.Path)
 	e.Changes = MapTexts(e.Changes, clean)
 	e.Done = MapTexts(e.Done, clean)
 	e.Removed = MapTexts(e.Removed, clean)
-	e.Warnings = MapTexts(e.Warnings, clean)
-	e.Findings = MapTexts(e.Findings, clean)
+	e.Warnings = MapTexts(e.Warnings, prose)
+	e.Findings = MapTexts(e.Findings, prose)
 	e.NotStarted = MapTexts(e.NotStarted, clean)
 
 	// Phrases contain the arguments of a message. They are looked up by the cleaned text, so a message that
@@ -42,7 +51,11 @@ func eventWithout(s *secret.Set, e Event) Event {
 	e.Phrases = append(e.Phrases, display.Phrases(withCommands(append([]string{e.Error}, e.Warnings...))...)...)
 	// An output with a secret is dropped, not masked, because a resumed run would use the masked value.
 	e.Outputs = maps.Clone(e.Outputs)
-	maps.DeleteFunc(e.Outputs, func(_ string, value any) bool { return s.IsRevealedBy(value) })
+	maps.DeleteFunc(e.Outputs, func(_ string, value any) bool {
+		text, _ := value.(string)
+		hasPassword := quotesUser(e.Action) && prose("", text) != text
+		return hasPassword || s.IsRevealedBy(value)
+	})
 	e.Redacted = removed
 	return e
 }
@@ -50,6 +63,10 @@ func eventWithout(s *secret.Set, e Event) Event {
 // remove removes some secrets from the report.
 func (rep *Report) remove(s *secret.Set) {
 	text := func(key, text string) string {
+		text, _ = s.CleanProse(key, text)
+		return text
+	}
+	name := func(key, text string) string {
 		text, _ = s.Clean(key, text)
 		return text
 	}
@@ -64,6 +81,10 @@ func (rep *Report) remove(s *secret.Set) {
 	}
 	for _, steps := range rep.Steps {
 		for _, step := range steps {
+			result := name
+			if quotesUser(step.Action) {
+				result = text
+			}
 			step.Reason = text("", step.Reason)
 			step.Printed = text("", step.Printed)
 			step.Subject = text("", step.Subject)
@@ -72,9 +93,9 @@ func (rep *Report) remove(s *secret.Set) {
 			step.Done = MapTexts(step.Done, text)
 			step.SavesIn = text("", step.SavesIn)
 			step.Removed = MapTexts(step.Removed, text)
-			step.Restarts = MapTexts(step.Restarts, text)
+			step.Restarts = MapTexts(step.Restarts, name)
 			step.Warnings = MapTexts(step.Warnings, text)
-			step.Outputs = MapTexts(step.Outputs, text)
+			step.Outputs = MapTexts(step.Outputs, result)
 		}
 	}
 }

@@ -4,6 +4,8 @@
 #   certbook plan  -i inventory.yaml     show the changes on each node
 #   certbook run   -i inventory.yaml     make them
 #
+# For a shorter playbook, read 'certbook playbooks classic'.
+#
 # Seven steps do the work:
 #
 #      id                 action             main variables

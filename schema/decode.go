@@ -24,6 +24,10 @@ type Decoder struct {
 	Deferred func(*yaml.Node) (reflect.Type, bool)
 
 	included includedSize // the total of all included files
+
+	// These two are for steps that are written like tasks of Ansible.
+	taskIDs    []string
+	registered map[string]string // by the name after register: the id of the step
 }
 
 // unmarshaler is a type that decodes itself from a node.
@@ -306,7 +310,8 @@ func (d *Decoder) decodeStruct(v Value, target reflect.Value) {
 			continue
 		}
 		if f.Required {
-			d.Add(v.Pos(), "missing key %q", f.Name)
+			isOutline := target.Type() == reflect.TypeFor[Playbook]() || target.Type() == reflect.TypeFor[Play]()
+			d.Add(v.Pos(), "missing key %q", f.Name).Minor = isOutline && slices.Contains([]string{"version", "name"}, f.Name)
 		}
 		if f.Default != "" {
 			d.decodeValue(Value{Node: f.DefaultNode(v.Node), Source: v.Source}, target.FieldByIndex(f.index))

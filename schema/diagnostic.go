@@ -82,7 +82,7 @@ func (p Pos) redactedLine() (line []rune, col int) {
 	if p.Source.continuesSecret(p.Line) {
 		return []rune(text[:indentation(text)] + redacted), indentation(text)
 	}
-	clean, _ := Scrub("", text)
+	clean, _ := Redact("", text)
 	line = []rune(clean)
 	firstSecret := commonPrefixLength(line, original)
 	if col > firstSecret { // The column keeps its distance from the end of the line, but stays behind the start of the secret.
@@ -110,7 +110,7 @@ func (d *Diagnostic) withMistake(line []rune, col int) ([]rune, int) {
 		if at < span[0] || at >= span[1] || !isPublic || strings.Contains(string(line), mistake) {
 			continue
 		}
-		before, _ := Scrub("", text[:span[0]])
+		before, _ := Redact("", text[:span[0]])
 		if d.Pos.Source.continuesSecret(d.Pos.Line) {
 			before = text[:indentation(text)]
 		}

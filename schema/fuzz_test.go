@@ -30,7 +30,7 @@ func checkFuzz(t *testing.T, src *schema.Source, value bool, err error) {
 		if !errors.As(e, &d) {
 			continue // "and 3 more errors"
 		}
-		if value && !strings.HasPrefix(d.Message, "unknown key ") && !strings.HasPrefix(d.Message, "duplicate key ") {
+		if value && (!d.Minor || d.Pos.Source.Text) {
 			t.Fatalf("a value with the mistake %s", d.Message)
 		}
 		if d.Pos.Source != src && d.Pos.Source.Included.Source != src {
@@ -51,6 +51,7 @@ func FuzzParsePlaybook(f *testing.F) {
 	for _, text := range []string{"", whole, head, "version: 1\nname: &a x\nvars: {<<: *a}\n", "a: |2\n\n   ${x}\n", "\"\\x41\": [", "? [a]\n: b\n"} {
 		f.Add([]byte(text))
 	}
+	f.Add([]byte("- hosts: a\n  tasks:\n  - {command: 'a {{ b }}', register: r, when: [a, b], retries: 3, retry: 1}\n  - copy: src=a\n    args: {b: c}\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		src := &schema.Source{Name: "fuzz.yaml", Data: data}
 		p, err := schema.ParsePlaybook(src)

@@ -54,12 +54,7 @@ func (s *Steps) unmarshal(d *Decoder, v Value) {
 		case item.has("place"):
 			*s = append(*s, d.decodePlace(item))
 		default:
-			var step Step
-			d.Decode(item, &step)
-			if timeout, isSet := item.lookup("timeout"); isSet && !timeout.IsNull() {
-				step.TimeoutPos = timeout.Pos()
-			}
-			*s = append(*s, step)
+			*s = append(*s, d.decodeStep(item))
 		}
 	}
 }

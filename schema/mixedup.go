@@ -43,6 +43,9 @@ func refuseOther(top Value, want string, d *Diagnostics) bool {
 	default:
 		return false
 	}
+	if want == KindPlaybook && top.hasItemWith("steps", "action") && !top.has("insert") {
+		hint += "; a playbook has its steps below plays, as in plays: [{name: mine, hosts: masters, steps: [...]}]"
+	}
 	d.Add(top.Pos(), "this is %s, not %s", kind, withArticle(want)).Hint = hint
 	return true
 }

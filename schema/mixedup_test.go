@@ -7,6 +7,7 @@ import (
 )
 
 func TestDocumentOfAnotherKindGetsOneError(t *testing.T) {
+	const belowPlays = "; a playbook has its steps below plays, as in plays: [{name: mine, hosts: masters, steps: [...]}]"
 	for _, c := range []struct {
 		parse      document
 		text, want string
@@ -16,11 +17,11 @@ func TestDocumentOfAnotherKindGetsOneError(t *testing.T) {
 		{playbook, "hosts: {m1: }", "this is an inventory, not a playbook; use it with -i"},
 		{fleetDocument, "hosts: {m1: }", "this is an inventory, not a fleet; use it with -i"},
 		{overlay, "plays: [{steps: []}]", "this is a playbook, not an overlay; run it: certbook run FILE"},
-		{playbook, "steps: [{action: a}]", "this is a list of steps, not a playbook; include it in a playbook or an overlay"},
+		{playbook, "steps: [{action: a}]", "this is a list of steps, not a playbook; include it in a playbook or an overlay" + belowPlays},
 		{playbook, "steps: [{id: a}]", "this is an overlay, not a playbook; use it with -f"},
 		{playbook, "insert: []", "this is an overlay, not a playbook; use it with -f"},
-		{playbook, "{name: a, steps: [{action: a}]}", "this is an overlay, not a playbook; use it with -f"},
-		{playbook, "{vars: {}, steps: [{action: a}]}", "this is an overlay, not a playbook; use it with -f"},
+		{playbook, "{name: a, steps: [{action: a}]}", "this is an overlay, not a playbook; use it with -f" + belowPlays},
+		{playbook, "{vars: {}, steps: [{action: a}]}", "this is an overlay, not a playbook; use it with -f" + belowPlays},
 		{playbook, "{insert: [], steps: [{action: a}]}", "this is an overlay, not a playbook; use it with -f"},
 		{playbook, "steps: [{before: a}]", "this is an overlay, not a playbook; use it with -f"},
 		{overlay, "steps: [{before: a}]", "steps of an overlay only changes the playbook's steps; to add some, write insert: [{before: STEP, steps: [...]}]"},

@@ -54,7 +54,7 @@ func parseMapping(src *Source, d *Diagnostics, want string) (Value, bool) {
 		} else {
 			d.Add(top.Pos(), "the document is %s; want %s", kindName(top.Node), want)
 		}
-		return Value{}, false
+		return top, false
 	}
 	return top, true
 }

@@ -3,6 +3,7 @@ package schema
 import (
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -49,7 +50,7 @@ type Step struct {
 	Action  Text      `yaml:"action" required:"true" doc:"the action"`
 	With    Arguments `yaml:"with" doc:"the action's arguments"`
 	Each    *Items    `yaml:"each" examples:"[[haproxy, keepalived]]" doc:"run the step once for each item of this list, one after the other; in with, when and until, item is the current one"`
-	On      *Text     `yaml:"on" examples:"[controller, lb1]" doc:"run the step on this machine, not on its host: controller, where certbook runs, or a host of the inventory; for run-command, wait-for and http-request"`
+	On      *Text     `yaml:"on" examples:"[controller, lb1]" doc:"run the step on this machine, not on its host: controller, where certbook runs, or a host of the inventory, which may be an expression such as ${groups.masters[0]}; for run-command, wait-for and http-request"`
 	When    *Text     `yaml:"when" examples:"[steps.renew.changed]" doc:"an expression; the step is skipped when it is false"`
 	Retry   *Retry    `yaml:"retry" doc:"how a failed step is retried"`
 	Timeout Duration  `yaml:"timeout" default:"10m" doc:"timeout for each attempt; unless you set it, it grows to fit the arguments within, wait and grace, and command_timeout"`
@@ -124,9 +125,13 @@ func ParsePlaybook(src *Source) (*Playbook, error) {
 	var d Decoder
 	p := &Playbook{Source: src}
 	top, ok := parseSteps(src, &d.Diagnostics)
-	if !ok || refuseOther(top, KindPlaybook, &d.Diagnostics) {
+	if slices.ContainsFunc(top.Items(), isPlay) && !top.has("plays") {
+		d = Decoder{} // Its error only says that the document is a list.
+		top = d.asPlaybook(top)
+	} else if !ok || refuseOther(top, KindPlaybook, &d.Diagnostics) {
 		return nil, d.Err()
 	}
+	d.renameTasks(top)
 	d.Decode(top, p)
 	checkVersion(&d, top, p.Version)
 	if p.Plays != nil && len(p.Plays) == 0 {
@@ -192,6 +197,7 @@ func checkSteps(d *Decoder, steps []Step, seen map[string]Pos) {
 		}
 		if !stepID.MatchString(s.ID.Value) {
 			m := d.Add(s.ID.Pos, "step id %q: want lower case letters, digits and _, beginning with a letter", s.ID.Value)
+			m.Minor = true
 			if fixed := strings.ToLower(strings.ReplaceAll(s.ID.Value, "-", "_")); stepID.MatchString(fixed) {
 				m.Hint = "write " + fixed
 			}

@@ -51,15 +51,20 @@ var secretForms = []secretForm{
 // password replaced by REDACTED, and the number of replacements. key is the text's key
 // in a mapping, which may be the name of a secret; otherwise "".
 func Scrub(key, text string) (clean string, found int) {
-	if mayMatch(key) && secretName().MatchString(key) && !isHarmless(text) {
-		return redacted, 1
-	}
-	if cannotHaveSecret(text) {
-		return text, 0
-	}
-	replace := func(string) string {
+	clean = replaceSecrets(key, text, func(string) string {
 		found++
 		return redacted
+	})
+	return clean, found
+}
+
+// replaceSecrets replaces all that [Scrub] finds.
+func replaceSecrets(key, text string, replace func(string) string) string {
+	if mayMatch(key) && secretName().MatchString(key) && !isHarmless(text) {
+		return replace(text)
+	}
+	if cannotHaveSecret(text) {
+		return text
 	}
 	text = pemKey().ReplaceAllStringFunc(text, replace)
 	text = pemBase64().ReplaceAllStringFunc(text, func(b string) string {
@@ -74,7 +79,7 @@ func Scrub(key, text string) (clean string, found int) {
 			text = f.replaceValues(text, replace)
 		}
 	}
-	return text, found
+	return text
 }
 
 // hasHint reports whether a text, in lower case, contains a hint.

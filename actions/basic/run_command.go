@@ -20,7 +20,7 @@ import (
 
 // RunCommand runs any program.
 type RunCommand struct {
-	Argv        []string `yaml:"argv" command:"true" required:"true" examples:"[[systemctl, stop, haproxy]]" doc:"the program and its arguments, run without a shell"`
+	Argv        []string `yaml:"argv" subject:"true" command:"true" required:"true" examples:"[[systemctl, stop, haproxy]]" doc:"the program and its arguments, run without a shell"`
 	Env         []string `yaml:"env" examples:"[[LANG=C]]" doc:"additional environment variables, NAME=value"`
 	Stdin       string   `yaml:"stdin" secret:"true" examples:"[\"${vars.chat_token}\"]" doc:"standard input; never logged, so use it for secret variables"`
 	Creates     string   `yaml:"creates" examples:"[/etc/haproxy/client.pem]" doc:"a path that the command creates; if it exists before the first attempt, the command is not run"`

@@ -32,7 +32,10 @@ type certificate struct {
 func (c certificate) counts() bool { return !c.Ends.IsZero() && c.State != string(kube.Unused) }
 
 // tally is how many certificates of a list count, and how many of these were renewed.
-type tally struct{ counted, renewed, others int }
+type tally struct {
+	counted, renewed, others int
+	isOfRollback             bool // Then the older certificates have come back.
+}
 
 func tallyOf(list []certificate) (t tally) {
 	for _, c := range list {
@@ -51,8 +54,12 @@ func tallyOf(list []certificate) (t tally) {
 // String returns a text such as "66 certificates, 33 of them renewed".
 func (t tally) String() string {
 	text := display.Count(t.counted, "certificate")
+	verb := "renewed"
+	if t.isOfRollback {
+		verb = "restored"
+	}
 	if t.renewed > 0 {
-		text += fmt.Sprintf(", %d of them renewed", t.renewed)
+		text += fmt.Sprintf(", %d of them %s", t.renewed, verb)
 	}
 	if t.others > 0 {
 		text += fmt.Sprintf("; not counted: %d unused, missing or unreadable", t.others)

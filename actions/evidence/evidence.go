@@ -73,6 +73,8 @@ func withFlags(notes []report.Note, scope *advice.Scope) []report.Note {
 
 // view is what all formats show, without control characters.
 type view struct {
+	report.Account
+
 	Title    string
 	Lead     string // one sentence about the certificates or the changes
 	Tone     tone
@@ -126,8 +128,9 @@ func (e Evidence) view() view {
 	v.Printed = report.Printed(rep)
 	v.LeftOut = leftOut(rep)
 	counted := tallyOf(v.Certificates)
+	counted.isOfRollback = e.Origin.Undoes != ""
 	v.Tally = counted.String()
-	v.Title, v.Verdict, v.Tone = e.verdict(found, counted)
+	v.Title, v.Verdict, v.Tone = e.verdict(found, v.Certificates)
 	if !rep.Run.Plan && rep.Outcome == engine.OutcomeOK {
 		v.PastWarnings, v.Warnings = v.Warnings, nil
 	}
@@ -157,7 +160,33 @@ func (e Evidence) view() view {
 	}
 	v.Incomplete = rep.Outcome != engine.OutcomeOK || e.Log != nil && e.Log.Problem != ""
 	v.Steps, v.Facts, v.Files = steps(rep, e.Check), e.facts(), e.files()
+	v.addAccount(e.account())
 	return v
+}
+
+// account returns what 'certbook audit show' would say about the run.
+func (e Evidence) account() report.Account {
+	if e.Log != nil {
+		return report.NewAccount(e.Origin, e.Log.Events)
+	}
+	given := *cmp.Or(e.Origin.Invocation, &engine.Invocation{})
+	given.Set = nil // Only a log has them without passwords.
+	e.Origin.Invocation = &given
+	return report.NewAccount(e.Origin, nil)
+}
+
+func (v *view) addAccount(account report.Account) {
+	v.Account = account
+	for _, input := range account.Inputs {
+		v.Facts = append(v.Facts, report.Line{Label: capital(input.Label), Text: input.Text})
+	}
+	if len(account.TurnedOff) == 0 {
+		return
+	}
+	v.Verdict += "; " + display.Count(len(account.TurnedOff), "step") + " turned off"
+	if v.Tone == good {
+		v.Tone = minor
+	}
 }
 
 // leftOut returns the problems of the masters that a run has not worked on.
@@ -169,12 +198,9 @@ func leftOut(rep *engine.Report) []report.Note {
 }
 
 // verdict returns the title, how it ended, and how good that is.
-func (e Evidence) verdict(found overview.Overview, counted tally) (title, verdict string, t tone) {
+func (e Evidence) verdict(found overview.Overview, listed []certificate) (title, verdict string, t tone) {
 	rep := e.Report
-	where := display.Names(rep.Order, 0)
-	if len(rep.Order) > 4 {
-		where = display.Count(len(rep.Order), "host")
-	}
+	where := someHosts(rep.Order)
 	urgency := map[certs.Urgency]tone{certs.Fine: good, certs.Needed: minor, certs.Urgent: bad}[found.Urgency()]
 	if urgency == good && len(leftOut(rep)) > 0 {
 		urgency = minor
@@ -200,8 +226,9 @@ func (e Evidence) verdict(found overview.Overview, counted tally) (title, verdic
 	case rep.Outcome != engine.OutcomeOK:
 		return title, capital(report.Outcome(rep.Outcome)), bad
 	}
-	if n := cmp.Or(counted.renewed, renewed(rep)); n > 0 {
-		title = fmt.Sprintf("%s renewed on %s", display.Count(n, "certificate"), where)
+	if hosts := renewedOn(rep, listed); len(hosts) > 0 && e.Origin.Undoes == "" {
+		count := display.Count(len(hosts), "certificate")
+		title = count + " renewed on " + someHosts(slices.Compact(hosts))
 	}
 	if len(rep.Postponed()) > 0 {
 		return title, "Postponed", minor
@@ -219,14 +246,35 @@ func capital(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
-// renewed counts the certificates that the steps of a run have renewed. It serves playbooks that list none afterwards.
-func renewed(rep *engine.Report) (n int) {
-	for _, list := range rep.Steps {
-		for _, s := range list {
-			for _, c := range s.Done {
-				if s.Status == engine.StatusChanged && c.After["not_after"] != "" {
-					n++
-				}
+// someHosts names a few hosts, and counts many.
+func someHosts(hosts []string) string {
+	if len(hosts) > 4 {
+		return display.Count(len(hosts), "host")
+	}
+	return display.Names(hosts, 0)
+}
+
+// renewedOn returns the host of each certificate that a run has renewed. It asks the steps about a host whose
+// certificates were not listed before and after.
+func renewedOn(rep *engine.Report, listed []certificate) (hosts []string) {
+	byList := map[string]int{}
+	for _, c := range listed {
+		if c.Renewed && c.counts() {
+			byList[c.Host]++
+		}
+	}
+	for _, host := range rep.Order {
+		hosts = append(hosts, slices.Repeat([]string{host}, cmp.Or(byList[host], renewedBy(rep.Steps[host])))...)
+	}
+	return hosts
+}
+
+// renewedBy counts the certificates that some steps have renewed.
+func renewedBy(steps []*engine.StepReport) (n int) {
+	for _, s := range steps {
+		for _, c := range s.Done {
+			if s.Status == engine.StatusChanged && c.After["not_after"] != "" {
+				n++
 			}
 		}
 	}

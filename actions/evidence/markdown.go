@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/engine/report"
 	"certbook/schema/display"
 )
 
@@ -38,24 +39,22 @@ func markdown(w io.Writer, v view) error {
 			line("  - %s", display.Markdown(n.Cure))
 		}
 	}
+	section(&out, "Steps that were turned off", v.TurnedOff, listItem)
 	if len(v.Deeds) > 0 {
 		line("\n## %s\n", v.Done)
 	}
 	for _, d := range v.Deeds {
 		line("- %s %s", d.Label, display.Markdown(d.Text))
 	}
+	section(&out, "Gates", v.Gates, listItem)
+	section(&out, "Commands and requests of steps", v.Commands, codeBlock)
 	if len(v.Replaced) > 0 {
 		line("\n## Old certificates of administrators\n\nWhoever still uses a copy appears like this in the logs of the API server.\n")
 	}
 	for _, old := range v.Replaced {
 		line("- %s of %s, until %s: %s, %s", old.Name, display.Markdown(old.Host), old.NotAfter.UTC().Format(date+", 15:04 UTC"), old.Serial, display.Markdown(old.CredentialID))
 	}
-	if len(v.Printed) > 0 {
-		line("\n## Printed by steps")
-	}
-	for _, p := range v.Printed { // No text can end a block that is indented.
-		line("\n%s:\n\n    %s", display.Markdown(p.Label), strings.ReplaceAll(p.Text, "\n", "\n    "))
-	}
+	section(&out, "Printed by steps", v.Printed, codeBlock)
 	if len(v.PastWarnings) > 0 {
 		line("\n## Warnings during the run\n")
 	}
@@ -84,4 +83,25 @@ func markdown(w io.Writer, v view) error {
 	}
 	_, err := w.Write(out.Bytes())
 	return err
+}
+
+// section writes some lines below a heading, unless there are none.
+func section(w io.Writer, heading string, lines []report.Line, format func(report.Line) string) {
+	if len(lines) == 0 {
+		return
+	}
+	var body strings.Builder
+	for _, line := range lines {
+		body.WriteString(format(line))
+	}
+	fmt.Fprintf(w, "\n## %s\n\n%s\n", heading, strings.TrimRight(body.String(), "\n"))
+}
+
+func listItem(line report.Line) string {
+	return "- " + display.Markdown(line.Label+": "+line.Text) + "\n"
+}
+
+// codeBlock indents the text, because no text can end such a block.
+func codeBlock(line report.Line) string {
+	return display.Markdown(line.Label) + ":\n\n    " + strings.ReplaceAll(line.Text, "\n", "\n    ") + "\n\n"
 }

@@ -90,7 +90,9 @@ func renewal(masters int) Evidence {
 	}
 	rep.Ended = at.Add(time.Second)
 	return Evidence{Report: rep, Time: rep.Ended, Log: log, Origin: engine.Origin{
-		User: "ops as root", Machine: "control", Version: "1.0.0", Playbook: "renew", Documents: map[string]string{"inventory.yaml": "4224499306bc2952872888e76d8afc913a1b9b745b0c8ee1c1ef3ce476956df8"},
+		User: "ops as root", Machine: "control", Version: "1.0.0", Playbook: "renew",
+		Invocation: &engine.Invocation{Playbook: "renew", Inventory: "/srv/inventory.yaml"},
+		Documents:  map[string]string{"inventory.yaml": "4224499306bc2952872888e76d8afc913a1b9b745b0c8ee1c1ef3ce476956df8"},
 	}}
 }
 

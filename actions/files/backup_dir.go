@@ -151,7 +151,7 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	a.isReused = exists[1] && slices.Contains(inrun.Of(p).Resumed().RolledBack, a.workspace.Step)
 	if !exists[1] || a.isReused && !a.made {
 		return engine.Result{Outputs: out, Warnings: warnings, Changes: []engine.Change{{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
-			Why: display.Message("so that a rollback can restore it"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}}}, nil
+			Why: display.Message("as a copy for recovering manually"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}}}, nil
 	}
 	counted, err := p.Query(ctx, engine.Script("count the files", countScript, p.Path(a.target())))
 	if err == nil {

@@ -20,7 +20,7 @@ import (
 type WaitFor struct {
 	Port   string          `yaml:"port" examples:"['127.0.0.1:8443']" doc:"host:port that must accept connections from the host"`
 	URL    string          `yaml:"url" examples:"['http://127.0.0.1:8080/ready']" doc:"http or https URL that must answer the host with a status below 400; its certificate is not verified"`
-	Argv   []string        `yaml:"argv" command:"true" examples:"[[systemctl, is-active, haproxy]]" doc:"a command that must exit with 0 on the host; it runs repeatedly, and must change nothing"`
+	Argv   []string        `yaml:"argv" subject:"true" command:"true" examples:"[[systemctl, is-active, haproxy]]" doc:"a command that must exit with 0 on the host; it runs repeatedly, and must change nothing"`
 	Within schema.Duration `yaml:"within" default:"3m" waits:"1" doc:"how long to wait"`
 
 	succeeded bool // Argv has

@@ -92,7 +92,7 @@ func (c *Cluster) keepScope(scope advice.Scope) {
 		settings := scope.SettingsFor(advice.Run(playbook))
 		settings.Set = slices.DeleteFunc(settings.Set, threshold.IsSetBy)
 		for i, assignment := range settings.Set {
-			settings.Set[i], _ = schema.Scrub("", assignment) // Somebody may have set a password.
+			settings.Set[i], _ = schema.Redact("", assignment) // Somebody may have set a password.
 		}
 		c.memory.Advised[playbook] = procedure.Settings(settings)
 	}

@@ -19,8 +19,8 @@ func scrub(e engine.Event) (clean engine.Event, secrets, cut int) {
 		if text == "" { // Most fields of an event are empty.
 			return ""
 		}
-		text, found := schema.Scrub(key, text)
-		secrets += found
+		text, found := schema.Redact(key, text)
+		secrets += len(found)
 		if len(text) > MaxText {
 			cut++
 			text = shorten(text)
@@ -38,8 +38,8 @@ func completeOutputs(outputs map[string]any) map[string]any {
 	for name, value := range outputs {
 		as := true
 		engine.MapTexts(map[string]any{name: value}, func(key, text string) string {
-			_, found := schema.Scrub(key, text)
-			as = as && found == 0 && len(text) <= MaxText
+			_, found := schema.Redact(key, text)
+			as = as && len(found) == 0 && len(text) <= MaxText
 			return text
 		})
 		if as {

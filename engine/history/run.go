@@ -87,6 +87,7 @@ func read(file string) (*Run, error) {
 	r.addActivity(activity)
 	r.addBasedOn()
 	r.addOwnSteps(report, activity)
+	r.restoreVariables()
 	return r, nil
 }
 

@@ -164,6 +164,7 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 		expr.DisableBuiltin("duration"), expr.Function("duration", duration, new(func(string) time.Duration)),
 		expr.Function(memberFunction, isMember, new(func(any, any) bool)),
 		expr.DisableBuiltin("fromJSON"), expr.Function("fromJSON", fromJSON, new(func(string) any)),
+		expr.DisableBuiltin("toJSON"), expr.Function("toJSON", toJSON, new(func(any) string)),
 	}, options...)
 	program, err := CompileProgram(text, append([]expr.Option{expr.Env(names.usedTypes())}, names.e.options...)...)
 	if err != nil {

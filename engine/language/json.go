@@ -2,6 +2,9 @@ package language
 
 import (
 	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -39,4 +42,30 @@ func withNumbers(value any) any {
 		}
 	}
 	return value
+}
+
+// toJSON replaces the function of expr, which refuses the mappings of gather_by_host, fromPairs and groupBy.
+func toJSON(arguments ...any) (any, error) {
+	text, err := json.MarshalIndent(withTextKeys(arguments[0]), "", "  ")
+	return string(text), err
+}
+
+// withTextKeys returns a copy of a value in which the keys of all mappings are texts.
+func withTextKeys(value any) any {
+	if list, isList := value.([]any); isList {
+		list = slices.Clone(list)
+		for i, item := range list {
+			list[i] = withTextKeys(item)
+		}
+		return list
+	}
+	mapping := reflect.ValueOf(value)
+	if mapping.Kind() != reflect.Map || mapping.IsNil() {
+		return value
+	}
+	byText := map[string]any{}
+	for key, item := range mapping.Seq2() {
+		byText[fmt.Sprint(key)] = withTextKeys(item.Interface())
+	}
+	return byText
 }

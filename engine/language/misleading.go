@@ -97,5 +97,8 @@ func ourSpelling(inside string) string {
 	if name == Item {
 		return name
 	}
+	if slices.Contains([]string{".stdout", ".stderr", ".rc"}, match[2]) {
+		return "steps.ID" + match[2]
+	}
 	return "vars." + name
 }

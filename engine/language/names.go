@@ -397,7 +397,8 @@ func suggest(name string, m types.Map) string {
 	if s := schema.Suggest(name, names); s != "" {
 		return s
 	}
-	if len(names) > 12 || len(names) == 0 {
+	isResultOfStep := m["changed"] != nil // Unlike hosts and variables, outputs are in no document of the user.
+	if len(names) > 12 && !isResultOfStep || len(names) == 0 {
 		return ""
 	}
 	return " (known: " + strings.Join(names, ", ") + ")"

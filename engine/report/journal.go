@@ -19,7 +19,8 @@ const twoLines = 160
 
 // Journal writes the events of an audit log for people. It says who has started the run, and how that has ended. In
 // between, it lists each step that has changed something, has failed or is a gate, with the commands and files by
-// which it has changed its host. With s.Verbose it lists every step and every command instead.
+// which it has changed its host, and with each command of the user.
+// With s.Verbose it lists every step and every command instead.
 func Journal(w io.Writer, events []engine.Event, s Style) {
 	if len(events) == 0 {
 		return
@@ -35,7 +36,7 @@ func Journal(w io.Writer, events []engine.Event, s Style) {
 		}
 	} else {
 		for _, entry := range entriesOf(events) {
-			entry.write(w, origin.User, s)
+			entry.write(w, s)
 		}
 	}
 	if last := events[len(events)-1]; last.Kind == engine.RunFinished {
@@ -59,21 +60,17 @@ func writeOrigin(w io.Writer, e engine.Event, origin *engine.Origin, s Style) {
 	given := cmp.Or(origin.Invocation, &engine.Invocation{}) // The first releases did not log it.
 	title := fmt.Sprintf("%s %s of %s on %s", runOrPlan(origin), e.Run, origin.Playbook, display.Names(e.Hosts, mostNames))
 	fmt.Fprintln(w, s.paint(bold, display.Wrap(display.Line(title), s.Width, 0)))
-	list := func(parts ...[]string) string { return strings.Join(slices.Concat(parts...), ", ") }
 	facts := []Line{
 		{"started by", origin.User + " on " + origin.Machine},
 		{"started at", e.Time.UTC().Format(time.DateTime) + " UTC"},
 		{"version", release.Name(origin.Version)},
-		{"inventory", list([]string{given.Inventory}, given.MoreInventories)},
-		{"limit", given.Limit},
-		{"overlays", list(given.SiteOverlays, given.Overlays)},
-		{"variables", list(given.Vars, given.Set)},
-		{"saved plan", cmp.Or(given.SavedPlan, given.Expect)},
+	}
+	related := []Line{
 		{"resumes", origin.Resumes},
 		{"rolls back", origin.Undoes},
 		{"rollout", given.Rollout},
 	}
-	s.table(w, slices.DeleteFunc(facts, func(fact Line) bool { return fact.Text == "" }))
+	s.table(w, withText(slices.Concat(facts, inputsOf(origin), related)))
 }
 
 // stepOnHost identifies a step on a host.
@@ -84,7 +81,8 @@ type stepOnHost struct{ host, step string }
 type entry struct {
 	last     engine.Event    // It says how the step has ended, unless the log ends before that.
 	intent   []engine.Change // what the step was about to do
-	changes  []engine.Event  // the commands that have changed the host, and the written files
+	changes  []engine.Event  // the commands that have changed the host, those of the user, and the written files
+	user     string          // This user has started the run, and so has answered its questions.
 	warnings []string
 	hasBegun bool // Otherwise the commands have come after the end of the step, as the release of a lock does.
 }
@@ -93,10 +91,15 @@ type entry struct {
 // are not mixed.
 func entriesOf(events []engine.Event) (entries []*entry) {
 	unfinished := map[stepOnHost]*entry{}
+	user := ""
 	for _, e := range events {
+		if e.Origin != nil { // What the run before this one has not finished stays so.
+			user = e.Origin.User
+			clear(unfinished)
+		}
 		step := stepOnHost{e.Host, e.Step}
 		if unfinished[step] == nil {
-			unfinished[step] = &entry{}
+			unfinished[step] = &entry{user: user}
 			entries = append(entries, unfinished[step])
 		}
 		unfinished[step].add(e)
@@ -120,7 +123,9 @@ func (n *entry) add(e engine.Event) {
 	if e.Kind == engine.StepIntent {
 		n.intent = e.Changes
 	}
-	if e.Kind == engine.FileWritten || e.Effect == commandChanges {
+	isSame := func(earlier engine.Event) bool { return earlier.Argv == e.Argv && earlier.Code == e.Code }
+	isNewCommandOfUser := isCommandOfUser(e) && !slices.ContainsFunc(n.changes, isSame) // A step that waits repeats its query.
+	if e.Kind == engine.FileWritten || e.Effect == commandChanges || isNewCommandOfUser {
 		n.changes = append(n.changes, e)
 	}
 	n.warnings = append(n.warnings, e.Warnings...)
@@ -130,20 +135,19 @@ func (n *entry) add(e engine.Event) {
 const entryIndent = len(time.TimeOnly + "   ")
 
 // write writes the entry, unless nothing has happened that an auditor asks about.
-func (n *entry) write(w io.Writer, user string, s Style) {
+func (n *entry) write(w io.Writer, s Style) {
 	e := n.last
 	details := n.details(s)
-	color, word, detail := n.headline(user)
-	isRoutine := slices.Contains([]string{"", "ok", "skipped", "pending"}, word) && !e.Disabled
+	color, word, detail := n.headline()
+	isRoutine := slices.Contains([]string{"", "ok", "skipped", "pending"}, word) && !n.isTurnedOff()
 	if isRoutine && len(details) == 0 {
 		return
 	}
-	subject := strings.TrimSpace(cmp.Or(e.Host, "run") + " " + e.Step + place(e.On))
 	givesReason := e.Error != "" || word == notRun || slices.Contains([]engine.Kind{engine.Interrupted, engine.LockTakenOver, engine.Reconnected}, e.Kind)
 	if givesReason {
 		word += ":"
 	}
-	text := strings.TrimSpace(subject + ": " + word + " " + s.Text(detail))
+	text := strings.TrimSpace(n.subject() + ": " + word + " " + s.Text(detail))
 	text = display.Wrap(display.Line(text), s.Width, len(time.TimeOnly+" "))
 	fmt.Fprintf(w, "%s %s\n", e.Time.UTC().Format(time.TimeOnly), s.paint(color, text))
 	for _, line := range details {
@@ -151,12 +155,17 @@ func (n *entry) write(w io.Writer, user string, s Style) {
 	}
 }
 
-// headline says what has become of the step. user has started the run, and so has answered its questions.
-func (n *entry) headline(user string) (color, word, detail string) {
+// subject names the host and the step.
+func (n *entry) subject() string {
+	return strings.TrimSpace(cmp.Or(n.last.Host, "run") + " " + n.last.Step + place(n.last.On))
+}
+
+// headline says what has become of the step.
+func (n *entry) headline() (color, word, detail string) {
 	e := n.last
 	hasSucceeded := e.Kind == engine.StepOK || e.Kind == engine.StepChanged
 	reason, isHeldBack := strings.CutPrefix(e.Message, notNow+": ")
-	isWaitForExternalCA := e.Play == "requests" && e.Step == "signed"     // Each renewal has this gate, and nobody passes it.
+	isWaitForExternalCA := e.Play == "requests" && e.Step == "signed"     // Release 0.11.0 has logged this gate in each renewal.
 	hasOnlyIntent := len(n.changes)+len(e.Done) == 0 && len(n.intent) > 0 // An example is an HTTP request.
 	switch {
 	case n.hasBegun && !endsStep(e.Kind):
@@ -164,7 +173,7 @@ func (n *entry) headline(user string) (color, word, detail string) {
 	case hasSucceeded && isHeldBack:
 		return yellow, "gate closed:", reason
 	case hasSucceeded && e.Action == "confirm" && len(n.intent) > 0:
-		return green, "gate passed by " + user + ":", n.intent[0].To
+		return green, "gate passed by " + n.user + ":", n.intent[0].To
 	case hasSucceeded && e.Guards != "" && len(n.warnings) > 0:
 		return yellow, "gate passed with a warning", ""
 	case hasSucceeded && e.Guards != "" && !isWaitForExternalCA:
@@ -205,15 +214,12 @@ func (n *entry) details(s Style) (lines []string) {
 // commandLine returns the line for a command that has changed a host. That of a user is complete, and Certbook's own
 // are shortened. A purpose that names no path gets the arguments of its script.
 func commandLine(e engine.Event, s Style) string {
-	status := ""
-	if e.Code != 0 {
-		status = fmt.Sprintf("  # exit status %d", e.Code)
-	}
+	status := exitStatus(e)
 	shorten := func(text string) string {
 		return display.Short(display.Line(text), twoLines-entryIndent-len(status)) + status
 	}
 	switch {
-	case e.Message == "" && e.Action == "run-command":
+	case isCommandOfUser(e):
 		return "$ " + strings.ReplaceAll(display.Text(e.Argv), "\n", "\n"+strings.Repeat(" ", entryIndent+2)) + status
 	case e.Message == "":
 		return shorten("$ " + e.Argv)
@@ -222,6 +228,14 @@ func commandLine(e engine.Event, s Style) string {
 	}
 	_, arguments := splitCommand(e.Argv)
 	return display.Wrap(shorten(withArguments(e.Message, arguments)), s.Width, entryIndent)
+}
+
+// exitStatus returns the end of the line for a command that has failed, or "".
+func exitStatus(e engine.Event) string {
+	if e.Code == 0 {
+		return ""
+	}
+	return fmt.Sprintf("  # exit status %d", e.Code)
 }
 
 // areaOf returns the first two levels of a path, such as /etc/kubernetes.

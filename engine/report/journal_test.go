@@ -159,3 +159,13 @@ func TestJournalEscapesHostileText(t *testing.T) {
 		require.NotRegexp(t, `[\x00-\x09\x0b-\x1f\x{202e}]`, text)
 	}
 }
+
+func TestAccountHasTheCommandOfAKilledRun(t *testing.T) {
+	events := inStep("m1", "s", "run-command", engine.Event{Kind: engine.StepIntent, Changes: []engine.Change{{Subject: "drain m1"}}})
+	events = append(events, engine.Event{Kind: engine.RunStarted, Origin: &engine.Origin{}})
+	events = append(events, inStep("m1", "s", "run-command", engine.Event{Kind: engine.StepChanged, Message: "as --done says"})...)
+	require.Equal(t, []report.Line{
+		{Label: "00:00:00 m1 s (unfinished)", Text: "drain m1"},
+		{Label: "00:00:00 m1 s (not run)", Text: "as --done says"},
+	}, report.NewAccount(engine.Origin{}, events).Commands)
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"certbook/engine"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -168,6 +169,8 @@ func (p *planned) rowsOf(s *engine.StepReport) []*row {
 		return []*row{{step: s, verb: display.Message("skip"), subjects: []string{s.ID}, why: strings.TrimPrefix(s.Reason, disabled)}}
 	case s.Postponed != "":
 		return []*row{{step: s, verb: display.Message(notNow), subjects: []string{s.Play}, why: s.Postponed}}
+	case isHookPoint(s.Action): // Only its hooks do something.
+		return nil
 	case s.Withheld != "":
 		return []*row{{step: s, verb: display.Message("query"), subjects: []string{s.Withheld},
 			why: display.Message("a plan does not run it; --run-queries does")}}
@@ -189,6 +192,9 @@ func (p *planned) rowsOf(s *engine.StepReport) []*row {
 	}
 	return rows
 }
+
+// isHookPoint reports whether the ID or the action of a step is that of a hook point, such as after_host.
+func isHookPoint(name string) bool { return slices.Contains(schema.PlaceNames(), name) }
 
 // conditionalRow returns what a step may do, depending on the steps before it.
 func (p *planned) conditionalRow(s *engine.StepReport) *row {

@@ -66,6 +66,9 @@ func planStep(w io.Writer, step *engine.StepReport, s Style) {
 		}
 	case engine.StatusPending, engine.StatusSkipped:
 		fmt.Fprintf(w, "  %-22s %s\n", step.ID, s.paint(dim, display.Wrap(string(step.Status)+": "+display.Line(step.Reason), s.Width, reasonColumn)))
+		if step.Subject != "" && step.Withheld == "" {
+			fmt.Fprintf(w, "      %s%s\n", s.paint(yellow, "?"), asPrintedAt(10, " ", step.Subject))
+		}
 	case engine.StatusFailed:
 		fmt.Fprintf(w, "  %-22s %s\n", step.ID, s.reason("would fail:", step))
 	default:

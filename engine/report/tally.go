@@ -66,6 +66,9 @@ func tallies(rep *engine.Report, s Style) []*tally {
 					backups.changed = true
 					continue
 				}
+				if step.On != "" {
+					c.Subject += " (" + strings.TrimSpace(place(step.On)) + ")"
+				}
 				label := s.Say("verified")
 				if changed {
 					label = s.past(verbOf(step, c))

@@ -19,6 +19,7 @@ var mayReadMessages = map[string]string{
 	// Other programs and libraries tell these things in no other way.
 	"actions/kube/input/yaml.go":    "the YAML parser",
 	"actions/node/kubelets.go":      "the TLS library",
+	"engine/report/account.go":      "stored logs, which only say in words why a step was skipped",
 	"schema/parse.go":               "the YAML parser",
 	"engine/language/expression.go": "the compiler of expressions",
 	"engine/host/dial.go":           "the SSH library",

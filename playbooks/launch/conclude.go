@@ -103,7 +103,7 @@ func (c *Cluster) publish(ctx context.Context, found *status.Cluster, id string)
 // mistake, and tells the channels.
 func (c *Cluster) NotStarted(ctx context.Context, reason error) {
 	problem, _ := advice.SplitNext(reason) // The status chooses the next step itself.
-	text, _ := schema.Scrub("", problem)
+	text, _ := schema.Redact("", problem)
 	found := status.Failed(c.identity(ctx), text, time.Now())
 	c.publish(ctx, &found, history.NewID(found.Checked))
 }

@@ -38,7 +38,7 @@ func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
 	}
 	r := j.dryRun(ctx, plan, m, ctl, func(e engine.Event) error {
 		if logErr == nil {
-			logErr = log.Write(e)
+			logErr = cmp.Or(log.Write(e), j.cluster.runs().KeepVariables(e, j.origin.Invocation))
 		}
 		if needsLog {
 			return logErr

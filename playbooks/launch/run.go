@@ -73,7 +73,12 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 		return nil, err
 	}
 
-	runner := j.runner(plan, m, ctl, log.write)
+	runner := j.runner(plan, m, ctl, func(e engine.Event) error {
+		if err := log.write(e); err != nil || log.file == nil { // Without a file, the disk is full.
+			return err
+		}
+		return j.cluster.runs().KeepVariables(e, j.origin.Invocation)
+	})
 	runner.Earlier = earlierAttempts
 	runner.Warnings = *m.warnings
 	r := j.execute(ctx, runner, plan, missed, m, ctl)

@@ -3,7 +3,7 @@ version: 1
 description: Back up the files of a master that gets new ones.
 steps:
   # Step 2 of a renewal: back up the files, if one will be replaced.
-  # The copy is verified by hash. A rollback restores from it.
+  # The copy is verified by hash. A rollback only needs it for what a command or a plugin has changed.
   - id: backup_kubernetes
     action: backup-dir
     when: steps.this_master.needs_backup

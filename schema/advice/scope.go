@@ -112,7 +112,7 @@ func (s Settings) flags() []string {
 	flags := appendFlag(nil, "-f", s.Overlays...)
 	flags = appendFlag(flags, "--vars", s.Vars...)
 	for _, assignment := range s.Set {
-		scrubbed, _ := schema.Scrub("", assignment) // Somebody may have set a password.
+		scrubbed, _ := schema.Redact("", assignment) // Somebody may have set a password.
 		flags = appendFlag(flags, "--set", scrubbed)
 	}
 	return appendFlag(flags, "--exchange", s.Exchange)

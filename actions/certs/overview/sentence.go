@@ -273,7 +273,7 @@ func (o Overview) whyUnasked() string {
 	}
 	switch {
 	case !o.hasProofStep:
-		return o.Say("this run has only read files")
+		return o.Say("no step has verified the processes")
 	case slices.ContainsFunc(uses, func(u node.Use) bool { return u.Component == kube.APIServer }):
 		return o.Say("sandbox or --root")
 	case len(uses) == 0 && o.countMasters() > 0:

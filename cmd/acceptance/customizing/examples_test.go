@@ -198,7 +198,7 @@ func TestCustomizationsOfHSM(t *testing.T) {
 
 	code, out, _ := runWithExamples(t, s, "plan")
 	require.Zero(t, code)
-	require.Contains(t, out, "  step sign (on controller), depending on step requests\n")
+	require.Regexp(t, `  sh -s .* \(on controller\), depending on step requests\n`, out)
 	code, out, _ = runWithExamples(t, s, "run", "--yes")
 	require.Equal(t, 1, code)
 	require.Contains(t, out, "m1: sign on controller: sh ...: exit status")

@@ -65,9 +65,10 @@ func auditShowCommand(std streams) *cobra.Command {
 		Long: `Shows who has started a run, each step that has changed something or failed, and
 each gate. Below a step are the commands and the files by which it has changed
 its host. A script of Certbook is shown by what it does. Any other command
-follows a $, as it was run. Times are in UTC.
+follows a $, as it was run, and yours are shown even if they only read. Times
+are in UTC.
 
---verbose also shows the queries, the steps that had nothing to do, and the text
+--verbose also shows all queries, the steps that had nothing to do, and the text
 of each script. -o json prints all events.
 
 It stops at the first line of the log that cannot be verified.`,
@@ -88,13 +89,19 @@ It stops at the first line of the log that cannot be verified.`,
 func showLog(std streams, file, output string, verbose bool) error {
 	var events []engine.Event
 	err := audit.Read(file, func(r audit.Record) error {
-		if output == "json" {
-			return report.WriteJSON(std.out, r.Event, "")
-		}
 		events = append(events, r.Event)
 		return nil
 	})
-	report.Journal(std.out, events, std.style(std.out, verbose))
+	events = engine.WithoutPasswords(events)
+	if output == "json" {
+		for _, e := range events {
+			if err := report.WriteJSON(std.out, e, ""); err != nil {
+				return err
+			}
+		}
+	} else {
+		report.Journal(std.out, events, std.style(std.out, verbose))
+	}
 	if cut, ok := errors.AsType[*audit.CutOffError](err); ok {
 		fmt.Fprintf(std.err, "%s: %s\n", display.Line(file), display.Line(cut.Error()))
 		return nil

@@ -103,7 +103,7 @@ func repeatFlag(flag *pflag.Flag, name string, form pathForm) (args []string) {
 // withoutSecrets hides what looks like a secret, since somebody may have given a password to --set.
 func withoutSecrets(args []string) (shown []string) {
 	for _, arg := range args {
-		scrubbed, _ := schema.Scrub("", arg)
+		scrubbed, _ := schema.Redact("", arg)
 		shown = append(shown, scrubbed)
 	}
 	return shown

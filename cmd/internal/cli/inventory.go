@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"certbook/engine/report"
 	"certbook/schema"
@@ -26,15 +28,21 @@ comma-separated list of hosts. Passwords are left out, with a warning.`,
 		Example: `  certbook inventory inventory/prod/hosts.yaml
   certbook inventory hosts.ini -l masters > inventory.yaml
   ansible-inventory -i aws_ec2.yml --list | certbook inventory -`,
-		Args: arguments(1, 1),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if docs.Inventory != "" {
+				return arguments(0, 0)(cmd, args)
+			}
+			return arguments(1, 1)(cmd, args)
+		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := checkOutput(output, inventoryFormats); err != nil {
 				return err
 			}
-			docs.Inventory = args[0]
+			docs.Inventory = cmp.Or(docs.Inventory, strings.Join(args, ""))
 			return printInventory(std, docs, output)
 		},
 	}
+	cmd.Flags().VarP(inventories{&docs.Documents}, "inventory", "i", "inventory `file`, in place of FILE; can be repeated")
 	cmd.Flags().VarP(hostList{&docs.Limit}, "limit", "l", "print only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
 	outputFlag(cmd.Flags(), &output, inventoryFormats)
 	docs.roleFlags(cmd.Flags())

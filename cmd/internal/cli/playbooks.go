@@ -122,9 +122,6 @@ func listPlaybooks(std streams) error {
 		}
 		rows = append(rows, []string{name, p.Description})
 	}
-	err := display.Table(std.out, std.style(std.out, false).Width, make([]display.Column, 2), rows)
-	for _, name := range playbooks.Examples() {
-		fmt.Fprintln(std.out, name)
-	}
-	return err
+	fmt.Fprintf(std.out, "%s\n\n", strings.Join(playbooks.Examples(), "\n")) // The playbooks come last, so that they stay on the screen.
+	return display.Table(std.out, std.style(std.out, false).Width, make([]display.Column, 2), rows)
 }

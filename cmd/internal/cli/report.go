@@ -86,16 +86,10 @@ func readEvidence(file string, signers *audit.Signers) (evidence.Evidence, error
 	verdict, problem := verifyLog(file, signers, nil, signers != nil)
 	log := evidence.Log{Lines: verdict.Lines, Head: verdict.Head, Notes: verdict.notes()}
 	e := evidence.Evidence{Log: &log}
-	replay := engine.Replay{Registry: actions.Registry(actions.Context{})}
-	add := func(event engine.Event) {
-		e.Time, log.Events = event.Time, append(log.Events, event)
-		display.Learn(event.Phrases)
-		replay.Add(event)
-	}
+	add := func(event engine.Event) { log.Events = append(log.Events, event) }
 	err := audit.Read(file, func(r audit.Record) error {
 		if r.Event.Origin != nil {
-			e.Origin = *r.Event.Origin
-			switch err := history.DirOf(file).Events(e.Origin.Resumes, add); {
+			switch err := history.DirOf(file).Events(r.Event.Origin.Resumes, add); {
 			case errors.Is(err, fs.ErrNotExist):
 				log.Notes = append(log.Notes, "the runs that this one resumed are not shown: their logs are not beside it")
 			case err != nil:
@@ -110,6 +104,14 @@ func readEvidence(file string, signers *audit.Signers) (evidence.Evidence, error
 	}
 	if problem != nil {
 		log.Problem = problem.Error()
+	}
+	log.Events = engine.WithoutPasswords(log.Events)
+	replay := engine.Replay{Registry: actions.Registry(actions.Context{})}
+	for _, event := range log.Events {
+		e.Time = event.Time
+		e.Origin = *cmp.Or(event.Origin, &e.Origin)
+		display.Learn(event.Phrases)
+		replay.Add(event)
 	}
 	e.Report = replay.Report()
 	return e, problem

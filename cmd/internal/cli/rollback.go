@@ -113,6 +113,7 @@ func (l job) showPlanAndRefuse(ctx context.Context) error {
 		return l.outcome(rep)
 	}
 	std := l.prompts.std
+	printCluster(std, rep.Origin)
 	report.Plan(std.err, rep.Report, std.style(std.err, l.verbose))
 	l.prompts.out.Warned(rep.Report)
 	if rep.Err != nil {

@@ -155,6 +155,7 @@ func (l job) confirmPlan(ctx context.Context) error {
 		return l.failedPlan(rep, display.Message("the run was not started"))
 	}
 	fmt.Fprintln(std.err)
+	printCluster(std, rep.Origin)
 	report.Summary(std.err, rep.shownOn(style), style) // The beginning of the plan may have left the screen.
 	l.printLacking(rep)
 	yes, err := l.prompts.Confirm(ctx, display.Message("Run this plan?"))

@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
@@ -61,6 +64,7 @@ func printRuns(std streams, list history.Runs) error {
 	width := std.style(std.out, false).Width
 	var rows [][]string
 	open := openRuns(list)
+	namesCluster := false
 	for _, p := range list {
 		hosts := strings.Join(p.Hosts, ",")
 		if width > 0 {
@@ -70,9 +74,38 @@ func printRuns(std streams, list history.Runs) error {
 		if open[p] {
 			ended += ", unfinished"
 		}
-		rows = append(rows, []string{p.ID, p.Origin.Playbook, p.Started.UTC().Format("2006-01-02 15:04:05"), took(p), hosts, ended})
+		cluster := clusterOf(p.Origin)
+		namesCluster = namesCluster || cluster.Name != "" || cluster != clusterOf(list[0].Origin)
+		rows = append(rows, []string{p.ID, p.Origin.Playbook, clusterName(cluster), p.Started.UTC().Format("2006-01-02 15:04:05"), took(p), hosts, ended})
 	}
-	return display.Table(std.out, width, []display.Column{{Title: "RUN"}, {Title: "PLAYBOOK"}, {Title: "STARTED (UTC)", Spare: 3}, {Title: "TOOK", Spare: 2}, {Title: "HOSTS", Spare: 1}, {Title: "ENDED"}}, rows)
+	columns := []display.Column{
+		{Title: "RUN"}, {Title: "PLAYBOOK"}, {Title: "CLUSTER"},
+		{Title: "STARTED (UTC)", Spare: 3}, {Title: "TOOK", Spare: 2}, {Title: "HOSTS", Spare: 1}, {Title: "ENDED"},
+	}
+	if !namesCluster { // All runs are of one cluster, which has no name.
+		const column = 2
+		columns = slices.Delete(columns, column, column+1)
+		for i, row := range rows {
+			rows[i] = slices.Delete(row, column, column+1)
+		}
+	}
+	return display.Table(std.out, width, columns, rows)
+}
+
+func clusterOf(origin engine.Origin) history.Key {
+	return history.KeyOf(cmp.Or(origin.Invocation, &engine.Invocation{}))
+}
+
+// clusterName returns the name of a cluster, or else the way to it.
+func clusterName(key history.Key) string {
+	return display.Line(cmp.Or(key.Name, key.Inventory, key.Root, "localhost"))
+}
+
+// printCluster says which cluster the plan of a resume or a rollback is for, because their commands only name a run.
+func printCluster(std streams, origin engine.Origin) {
+	if cmp.Or(origin.Resumes, origin.Undoes) != "" {
+		fmt.Fprintln(std.err, std.style(std.err, false).Say("Cluster: %s", clusterName(clusterOf(origin))))
+	}
 }
 
 // openRuns returns the last attempts of the operations that are still open.
@@ -104,6 +137,8 @@ type runLine struct {
 	Undoes   string            `json:"undoes,omitempty" doc:"ID of the run that it rolls back"`
 	Log      string            `json:"log" doc:"path of its audit log"`
 
+	Cluster string `json:"cluster,omitempty" doc:"the name of its cluster, or else its inventory"`
+
 	Postponed  bool `json:"postponed,omitempty" doc:"it has left work to a later run"`
 	Unfinished bool `json:"unfinished,omitempty" doc:"it has left changes halfway, and no later run has resumed, undone or replaced it"`
 }
@@ -114,6 +149,7 @@ func printRunsJSON(std streams, list history.Runs) error {
 		lines = append(lines, runLine{
 			Run: p.ID, Playbook: p.Origin.Playbook, Started: p.Started, Finished: p.Finished, State: p.State(), Hosts: p.Hosts,
 			InFlight: p.InFlight, Resumes: p.Origin.Resumes, Undoes: p.Origin.Undoes, Log: p.Log, Postponed: p.Postponed, Unfinished: open[p],
+			Cluster: clusterName(clusterOf(p.Origin)),
 		})
 	}
 	return printJSON(std, runsDocument{apiVersion, lines})

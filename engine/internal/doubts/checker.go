@@ -45,6 +45,8 @@ func (c Checker) Step(step schema.Step, arguments []schema.Field) {
 		switch {
 		case argument.Name == "failed_when", argument.Name == "changed_when":
 			c.expression(value.Node.Value, value.Pos())
+		case step.Action.Value == "check-expiry" && argument.Name == "before":
+			c.threshold(value)
 		case argument.Command:
 			c.command(value)
 		case step.Action.Value == "http-request" && argument.Name == "body":

@@ -21,13 +21,17 @@ func Mask(text string, secrets []string) (masked string, found int) {
 	if len(secrets) == 0 {
 		return text, 0
 	}
-	places := find(text, secrets, depth)
+	return replace(text, find(text, secrets, depth), "***")
+}
+
+// replace returns a text with a mark at some places, and the number of marks.
+func replace(text string, places []span, mark string) (replaced string, found int) {
 	slices.SortFunc(places, func(a, b span) int { return cmp.Compare(a.from, b.from) })
 	var out strings.Builder
 	done := 0
 	for _, p := range places {
 		if p.from >= done { // otherwise it overlaps the one before
-			out.WriteString(text[done:p.from] + "***")
+			out.WriteString(text[done:p.from] + mark)
 			found++
 		}
 		done = max(done, p.to)

@@ -22,6 +22,8 @@ type Set struct {
 	values []string // the secrets themselves
 	forms  []string // the texts that give them away; see formsOf
 	files  sync.Map // has the paths of the files whose hashes are withheld as keys
+
+	passwords []string // see AddPasswords
 }
 
 // Clone returns an independent copy; for nil, one without secrets.
@@ -31,7 +33,7 @@ func (s *Set) Clone() *Set {
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return &Set{values: slices.Clone(s.values), forms: slices.Clone(s.forms)}
+	return &Set{values: slices.Clone(s.values), forms: slices.Clone(s.forms), passwords: slices.Clone(s.passwords)}
 }
 
 // Add adds the texts in the value of an expression. It ignores texts that are too short
@@ -118,8 +120,8 @@ func (s *Set) Clean(key, text string) (cleaned string, found int) {
 		return "", 0
 	}
 	text, found = s.Mask(text)
-	text, more := schema.Scrub(key, text)
-	return text, found + more
+	text, more := schema.Redact(key, text)
+	return text, found + len(more)
 }
 
 // IsRevealedBy reports whether the value of an expression contains a secret in any form.
@@ -135,7 +137,7 @@ func (s *Set) CleanError(err error) error {
 	if err == nil {
 		return nil
 	}
-	if text, found := s.Clean("", err.Error()); found > 0 {
+	if text, found := s.CleanProse("", err.Error()); found > 0 {
 		return errors.New(text)
 	}
 	return err
@@ -161,7 +163,11 @@ func (s *Set) Withhold(file string) { s.files.Store(path.Clean(file), true) }
 
 // AddAll adds the secrets of another set.
 func (s *Set) AddAll(other *Set) {
-	for _, value := range other.Clone().values {
+	other = other.Clone()
+	for _, value := range other.values {
 		s.Add(value)
+	}
+	for _, password := range other.passwords {
+		s.addPassword(password)
 	}
 }

@@ -94,7 +94,7 @@ func (l *Loaded) readOthers(r Request) []error {
 	var inventoryErr, setErr error
 	l.Inventory, inventoryErr = r.Inventory()
 	l.set, setErr = schema.ParseSet(r.Set)
-	return withoutNil(append(errs, inventoryErr, setErr)...)
+	return withoutNil(append(errs, inventoryErr, setErr, checkHiddenValues(r))...)
 }
 
 // complete adds the documents whose use depends on those that have been read.

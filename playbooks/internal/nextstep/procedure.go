@@ -48,7 +48,7 @@ func (a Adviser) present() procedure.Procedure {
 // scrubbed returns assignments without the values that look like secrets.
 func scrubbed(assignments []string) (list []string) {
 	for _, assignment := range assignments {
-		text, _ := schema.Scrub("", assignment)
+		text, _ := schema.Redact("", assignment)
 		list = append(list, text)
 	}
 	return list

@@ -83,6 +83,6 @@ func faultText(err error) string {
 	if err == nil {
 		return ""
 	}
-	text, _ := schema.Scrub("", err.Error())
+	text, _ := schema.Redact("", err.Error())
 	return text
 }

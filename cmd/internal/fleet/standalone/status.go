@@ -73,6 +73,9 @@ func (c *Controller) status(command string, s *stored) *view.FleetDocument {
 		}
 		if report, at, newer := c.cluster(cluster).Since(seen.At); newer {
 			seen, state = sighting{report, cluster.Inventory, at}, ""
+			if s != nil && doc.Rollout.FirstLeft == cluster.Name && report.Expires.After(doc.Rollout.Expires) {
+				doc.Rollout.FirstLeft, doc.Rollout.Expires = "", time.Time{} // Somebody has renewed it since.
+			}
 		}
 		row := c.row(cluster, seen)
 		row.State = aged(cmp.Or(state, row.State), seen, doc.Time)

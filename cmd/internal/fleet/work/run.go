@@ -201,7 +201,7 @@ func (c Cluster) rollbackOf(op history.Operation) advice.Advice {
 
 func sentences(steps []advice.Advice) (lines []string) {
 	for _, step := range steps {
-		line, _ := schema.Scrub("", step.String())
+		line, _ := schema.Redact("", step.String())
 		lines = append(lines, line)
 	}
 	return lines

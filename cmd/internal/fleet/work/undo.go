@@ -35,7 +35,23 @@ func (c Cluster) PlanUndo(ctx context.Context, rollout string) fleet.Report {
 	if len(operations) == 0 {
 		return fleet.Report{Result: fleet.Result{Outcome: fleet.NotDue}}
 	}
-	job, err := launch.New(c.Options).Rollback(ctx, operations[0].First().ID)
+	out := c.planUndoOf(ctx, operations[0])
+	for _, earlier := range operations[1:] {
+		past, err := c.runs().Rollback(earlier.First().ID)
+		if err != nil {
+			return failure(err)
+		}
+		out.Reason = display.Message("%s Then the earlier run %s is undone on %s.", out.Reason, past.Run.ID, display.Names(past.Hosts, 0))
+		if plan := c.planUndoOf(ctx, earlier); plan.Outcome == fleet.Due { // It may fail only because the later run is still in place.
+			out.Reason += " " + plan.Reason
+		}
+	}
+	return out
+}
+
+// planUndoOf finds out what the rollback of one operation would change.
+func (c Cluster) planUndoOf(ctx context.Context, op history.Operation) fleet.Report {
+	job, err := launch.New(c.Options).Rollback(ctx, op.First().ID)
 	if err != nil {
 		return failure(err)
 	}

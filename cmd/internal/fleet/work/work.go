@@ -143,7 +143,7 @@ func failure(err error) fleet.Report {
 		r.Outcome = fleet.Interrupted
 	}
 	problem, steps := advice.SplitNext(err)
-	r.Reason, _ = schema.Scrub("", problem)
+	r.Reason, _ = schema.Redact("", problem)
 	r.Next = sentences(steps)
 	return r
 }

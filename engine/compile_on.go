@@ -1,0 +1,65 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"certbook/engine/language"
+	"certbook/schema"
+)
+
+// chooseMachine sets the machine that the key "on" of a step names. An expression there must give the same name on
+// all hosts of the play, including those that --limit excludes.
+func (b *builder) chooseMachine(step *PlannedStep, written schema.Step, play PlannedPlay) {
+	on := *written.On
+	if !strings.Contains(on.Value, "${") {
+		step.On = on.Value
+		b.checkOtherMachine(step, on.Pos)
+		return
+	}
+	for _, use := range variableUse.FindAllStringSubmatch(on.Value, -1) { // They count as read even in a play without hosts.
+		b.readVars[use[1]] = true
+	}
+	b.stepID = step.ID
+	for i, host := range slices.Concat(play.Hosts(), play.excluded) {
+		name, ok := b.evaluateMachine(on, play.vars[host])
+		switch {
+		case !ok:
+			return
+		case i == 0:
+			step.On = name
+			b.checkOtherMachine(step, on.Pos)
+		case name != step.On:
+			b.errs.Add(on.Pos, "on: this is %q for %s, but %q for another host of the play; %s", name, host, step.On, oneMachine)
+			return
+		}
+	}
+}
+
+// oneMachine is the advice for a step whose machine would vary.
+const oneMachine = "a step has one machine, so write a step for each, and choose with when"
+
+// evaluateMachine returns the value of "on" for a host. ok is false after an error.
+func (b *builder) evaluateMachine(on schema.Text, host PlannedHost) (name string, ok bool) {
+	host.item = noItem{} // With this, an expression that reads item gets the advice below.
+	host.signature += " and " + language.Signature(host.item)
+	evaluate := func(code string, _ language.Places) (any, bool) {
+		start := strings.Index(on.Value, code)
+		at := func(offset int) schema.Pos { return on.At(start + offset) }
+		return b.evaluateBeforeRun("on", oneMachine, code, at, host)
+	}
+	ok = true
+	onUnknown := func(part schema.Value) *yaml.Node {
+		ok = false
+		return part.Node
+	}
+	node := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: on.Value, Line: on.Pos.Line, Column: on.Pos.Column}
+	value := language.Interpolate(schema.Value{Node: node, Source: on.Pos.Source}, evaluate, onUnknown, &b.errs)
+	if value.Node.Kind != yaml.ScalarNode {
+		b.errs.Add(on.Pos, "on: want the name of one host, as in ${groups.masters[0]}, not %s", value)
+		return "", false
+	}
+	return value.Node.Value, ok
+}

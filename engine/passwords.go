@@ -1,0 +1,64 @@
+package engine
+
+import (
+	"slices"
+
+	"certbook/engine/internal/secret"
+	"certbook/schema"
+)
+
+// This file finds the passwords that are not among the encrypted secrets; see [secret.Set.AddPasswords].
+
+// addPasswords notes the passwords in the commands and addresses of a step.
+func addPasswords(known *secret.Set, args map[string]schema.Value) {
+	for _, name := range []string{"argv", "undo", "env", "url"} {
+		known.AddPasswords("", commandLineOf(args[name]))
+	}
+}
+
+// commandLineOf returns the items of an argument as a command line. It is "" for a missing argument.
+func commandLineOf(argument schema.Value) string {
+	var command Command
+	for _, word := range argument.Items() {
+		command.Argv = append(command.Argv, word.Node.Value)
+	}
+	return command.Line()
+}
+
+// quotesUser reports whether the changes and outputs of an action are a user's command or text. Those of other actions
+// name files and components, which a resume or a rollback has to read.
+func quotesUser(action string) bool {
+	return slices.Contains([]string{"run-command", "wait-for", "http-request", "confirm"}, action)
+}
+
+// originWithout returns an origin with a function applied to its values of --set.
+func originWithout(origin *Origin, clean func(key, text string) string) *Origin {
+	if origin == nil || origin.Invocation == nil {
+		return origin
+	}
+	cleaned, invocation := *origin, *origin.Invocation
+	invocation.Set = MapTexts(invocation.Set, clean)
+	cleaned.Invocation = &invocation
+	return &cleaned
+}
+
+// WithoutPasswords returns the events of a log as they may be shown. Releases up to 0.11.0 have logged the passwords
+// in URLs and after curl's -u.
+func WithoutPasswords(events []Event) []Event {
+	var known secret.Set
+	for _, e := range events {
+		if quotesUser(e.Action) {
+			known.AddPasswords("", e.Argv)
+		}
+	}
+	var shown []Event
+	for _, e := range events {
+		cleaned := eventWithout(&known, e)
+		cleaned.Phrases = e.Phrases
+		shown = append(shown, cleaned)
+	}
+	return MapTexts(shown, func(key, text string) string { // The item of a loop is in the ID of its step, for example.
+		text, _ = schema.Redact(key, text)
+		return text
+	})
+}

@@ -1,0 +1,97 @@
+package schema
+
+import (
+	"strings"
+
+	"certbook/schema/lazy"
+)
+
+// Redact is [Scrub] for a text that is shown or logged. It also hides the password in a URL, and that after a flag
+// such as curl's -u. It returns the values that it has hidden.
+//
+// Scrub leaves these two forms alone, because a file is refused if Scrub finds something in it.
+func Redact(key, text string) (clean string, hidden []string) {
+	hide := func(value string) string {
+		hidden = append(hidden, value)
+		return redacted
+	}
+	if strings.Contains(text, ":") {
+		text = replaceLogins(text, hide)
+	}
+	clean = replaceSecrets(key, text, hide)
+	return clean, hidden
+}
+
+// These are the parts of the expressions below, in which each group captures a password.
+const (
+	loginFlag   = `(?:-[a-zA-Z]{0,5}[uU]|--(?:proxy-)?user|--creds)`
+	loginName   = `[\pL\d_.@\\${}-]*(?:\b\+[\w.@-]+)?:`
+	nestedQuote = `'\\''` // This is a single quote in a word that is itself in single quotes.
+
+	untilSingleQuote = `((?:` + nestedQuote + `|[^'])*)`
+	untilEndOfWord   = `((?:` + nestedQuote + `.*?` + nestedQuote + `|"[^"\s,\]][^"]*"|[^\s'";&|])+|'[^']*')`
+)
+
+var (
+	// loginInURL only accepts a slash in a password that does not begin like a port.
+	loginInURL = lazy.Regexp(`^://[^\s/:"\[]*:(?:([^\s/"]+)|([^\s"@\d$][^\s"@]*))@`)
+
+	loginAfterFlag = lazy.Regexp(`^(?:` + loginFlag + `(?:=|["']?,?\s+)|-u)(?:` +
+		nestedQuote + loginName + `(.*?)` + nestedQuote +
+		`|'` + loginName + untilSingleQuote +
+		`|"` + loginName + `((?:\\.|[^"\\])*)` +
+		`|` + loginName + untilEndOfWord + `)`)
+
+	// loginInQuotedFlag matches a word such as '--user=ops:two words'.
+	loginInQuotedFlag = lazy.Regexp(`^'(?:-u|--(?:proxy-)?user=)` + loginName + untilSingleQuote)
+
+	// noPassword matches what stands in the place of a password without being one: a variable of a shell or a playbook,
+	// the rest of a URL, a port with a query, or the tag of an image.
+	noPassword = lazy.Regexp(`^(?:"?\$(?:[{(]|[A-Z_][A-Z_\d]*(?:[\s"'@]|$))|//|\d+[?,]|[\w.-]+@sha256:)`)
+
+	// otherUseOfFlag matches a command up to a -u that is followed by a user and a group, a time or a remote path.
+	otherUseOfFlag = lazy.Regexp(`\b(?:date|rsync|(?:docker|podman|nerdctl) (?:run|exec|create))(?: -\S+(?: \S*[/=]\S*)?)* $`)
+)
+
+// replaceLogins replaces the password of each NAME:PASSWORD in a URL or after a flag.
+func replaceLogins(text string, replace func(string) string) string {
+	var out strings.Builder
+	done := 0 // The text before this offset has been written to out.
+	for at := 0; at < len(text); at = max(at+1, done) {
+		from, to := passwordAt(text, at)
+		if from == to {
+			continue
+		}
+		password := strings.TrimRight(text[from:to], ":,]") // An error or a list may go on after the command.
+		if !isHarmless(password) && !noPassword().MatchString(text[from:]) {
+			out.WriteString(text[done:from] + replace(password))
+			done = from + len(password)
+		}
+	}
+	return out.String() + text[done:]
+}
+
+// passwordAt returns the place of the password of a login that begins at an offset. The place is empty if none does.
+func passwordAt(text string, at int) (from, to int) {
+	const longestLogin, longestCommand = 1000, 200
+	rest := text[at:min(len(text), at+longestLogin)]
+	var match []int
+	switch {
+	case strings.HasPrefix(rest, "://"):
+		match = loginInURL().FindStringSubmatchIndex(rest)
+	case strings.HasPrefix(rest, "'-"):
+		match = loginInQuotedFlag().FindStringSubmatchIndex(rest)
+	case rest[0] == '-' && (at == 0 || !inWord[text[at-1]]):
+		line, _, _ := strings.Cut(rest, "\n")
+		match = loginAfterFlag().FindStringSubmatchIndex(line)
+		if match != nil && otherUseOfFlag().MatchString(text[max(0, at-longestCommand):at]) {
+			return 0, 0
+		}
+	}
+	for group := 2; group < len(match); group += 2 {
+		if match[group] >= 0 {
+			return at + match[group], at + match[group+1]
+		}
+	}
+	return 0, 0
+}

@@ -1,0 +1,54 @@
+package schema_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"certbook/schema"
+)
+
+func TestRedactHidesThePasswordOfALogin(t *testing.T) {
+	// The password is between < and >.
+	for _, marked := range []string{
+		"curl https://ops:<hunter2>@lb:8443/a@b",
+		"https://kim@example.org:<p@ss:1>@lb/",
+		"redis://:<a/b+c>@db",
+		`{"url":"https://ops:<1>@lb","mail":"a@b"}`,
+		"curl -u ops:<1> https://lb:1/",
+		"curl -fsSu kim+ci@example.org:<hunter2>; true",
+		"curl -uops:<hunter2>: exit status 7",
+		"curl --user=ops:<hunter2> lb",
+		"curl --proxy-user ops:<hunter2>",
+		"curl '--user=ops:<two words>' lb",
+		`curl -u 'ops:<it'\''s $mine>' lb`,
+		`sh -c 'curl -u "ops:<two words>" lb'`,
+		`sh -c 'curl -u '\''ops:<two words>'\'' lb'`,
+		`sh -c 'curl -u ops:<'\''two words'\''> lb'`,
+		`sh -c 'curl lb -u $USER:<hunter2>'`,
+		`argv: [curl, -u, "ops:<hunter2>", lb]`,
+		"docker exec etcd etcdctl --user root:<hunter2> get /",
+	} {
+		before, rest, _ := strings.Cut(marked, "<")
+		password, after, _ := strings.Cut(rest, ">")
+		clean, hidden := schema.Redact("", before+password+after)
+		assert.Equal(t, before+"REDACTED"+after, clean)
+		assert.Equal(t, []string{password}, hidden)
+		_, hidden = schema.Redact("", clean)
+		assert.Empty(t, hidden, "a password is only counted once")
+		_, found := schema.Scrub("", before+password+after)
+		assert.Zero(t, found, "a file with %s can still be copied", marked)
+	}
+}
+
+func TestRedactLeavesWhatOnlyResemblesALogin(t *testing.T) {
+	for _, text := range []string{
+		"date -u +%H:%M", "docker run --rm -u 1000:1000 app", "rsync -au m1:/etc/a .", "journalctl -u kubelet: exit status 1",
+		"https://lb:8443/users/kim@example.org", "https://lb:8443?to=a@b", "https://[::1]:6443/a@b", "ssh://ops@m1:22",
+		"docker://etcd:3.5@sha256:0a", "probe -u https://lb", `curl -u "ops:$PASSWORD" lb`, "curl -u ops:${vars.x}", "set -eu\na:b",
+	} {
+		clean, _ := schema.Redact("", text)
+		assert.Equal(t, text, clean)
+	}
+}
