@@ -12,7 +12,18 @@ import (
 
 // grow changes a new cluster to resemble one after years of upgrades, mergers and
 // manual changes, and saves that state for Reset. Everything works, but much of it is
-// unusual.
+// unusual:
+//
+//   - Each kubelet's serving certificate has expired, and client certificates of three earlier years remain.
+//   - kube-apiserver serves a company's certificate that expires in 20 days, and writes its audit log below
+//     /etc/kubernetes. An upgrade has left etcd's data and manifests.old there.
+//   - The nodes have a useless proxy, a cron table that renews, SELinux labels, and a small disk for backups.
+//   - On m1, kubelet.conf embeds its certificate, and admin.conf has a second cluster.
+//   - On m2, kubelet.conf names kubelet-client.crt, and root's kubeconfig is for another cluster.
+//   - On m3, root's kubeconfig is a link to admin.conf.
+//   - The cluster has a configuration of v1beta3, and 40 finished pods with names like those of components.
+//
+// Loopback certificates cannot be aged.
 func (l *Lab) grow(ctx context.Context) error {
 	if err := l.oldObjects(ctx); err != nil {
 		return err

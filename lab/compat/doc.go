@@ -2,8 +2,8 @@
 //
 // Nothing is recorded here. Each release is built from the repository's history, once, and is itself
 // the judge of what has to work. A difference is allowed only if the manual names it in backquotes, in the
-// section "What differs from" that release or a later one. docs/upgrading.md has the newest section, and
-// CHANGELOG.md the others. The releases between the oldest and the newest are tried
+// section "What differs from" that release or a later one. CHANGELOG.md has those sections.
+// The releases between the oldest and the newest are tried
 // only with the flags -every-release or -release.
 //
 // Each release also begins work that today's program must finish. Today's sandbox stands in for Kubernetes with both

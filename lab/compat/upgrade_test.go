@@ -96,14 +96,13 @@ func (u *upgrade) had(command, word string) bool {
 func documentedDifferences(tb testing.TB) string {
 	tb.Helper()
 	const title = "What differs from "
-	_, sections, found := strings.Cut(read(tb, checkout, "docs/upgrading.md"), "\n## "+title)
-	require.True(tb, found, "docs/upgrading.md has no section about a release")
-	sections = "\n## " + title + sections
+	sections := ""
 	for release := range strings.SplitSeq(read(tb, checkout, "CHANGELOG.md"), "\n## ") {
 		if _, section, found := strings.Cut(release, "\n### "+title); found {
 			sections = "\n## " + title + section + sections
 		}
 	}
+	require.NotEmpty(tb, sections, "the changelog has no section about a release")
 	return sections
 }
 

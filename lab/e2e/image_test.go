@@ -94,8 +94,9 @@ func runJob(t *testing.T, job, checkout, home string) string {
 		Env  map[string]string
 		Jobs map[string]struct{ Steps []struct{ If, Run string } }
 	}
-	text := blockOfPage(t, "docs/reference/schedulers.md", "yaml", "# .github/workflows/")
-	require.NoError(t, yaml.Unmarshal([]byte(text), &workflow))
+	text, err := os.ReadFile("../../docs/github/certbook.yaml")
+	require.NoError(t, err)
+	require.NoError(t, yaml.Unmarshal(text, &workflow))
 	key, err := os.ReadFile(lab.KeyFile())
 	require.NoError(t, err)
 	env := []string{"RUNNER_TEMP=" + t.TempDir(), "GITHUB_OUTPUT=outputs", "GITHUB_STEP_SUMMARY=summary", "SSH_KEY=" + strings.TrimSpace(string(key))}

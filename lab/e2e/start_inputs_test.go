@@ -94,7 +94,8 @@ var drifts = []drift{
 }
 
 // TestStartInputs changes what a running component was started from, on the last master, and renews. A restart by hand
-// then decides whether Certbook was right to refuse or to go on.
+// then decides whether Certbook was right to refuse or to go on. The changes are divided among four labs: containerd and
+// docker, each with one node and three. -every-drift tries each change on each lab.
 func TestStartInputs(t *testing.T) {
 	layouts := []cluster.Options{
 		{Version: cluster.Versions()[0], Masters: 1}, {Version: "1.20.3", Masters: 1},

@@ -52,8 +52,8 @@ var statedCount = regexp.MustCompile(`(?:^|[\s(])\d[\d,]*(?:\s+(?:out\s+)?of\s+(
 
 // tableOfCounts returns a table with a row for each line that may be published, and the other lines.
 func tableOfCounts(lines string) (table string, refused []string) {
-	var rows strings.Builder
-	rows.WriteString("| scenario | setting | cases | passed | how they passed |\n|---|---|---|---|---|\n")
+	var results []string
+	testsWith := map[string][]string{} // Scenarios with the same result share a row.
 	for text := range strings.Lines(lines) {
 		line, isLine := counts.Parse(text)
 		if !isLine || !line.MayBePublished() {
@@ -62,7 +62,15 @@ func tableOfCounts(lines string) (table string, refused []string) {
 		}
 		test, setting, _ := strings.Cut(strings.TrimSuffix(line.Scenario, ")"), " (")
 		endings := strings.TrimPrefix(line.Endings, "; ")
-		fmt.Fprintf(&rows, "| `%s` | %s | %d | %d | %s |\n", test, setting, line.Ran, line.Passed, endings)
+		result := fmt.Sprintf("%s | %d | %d | %s", setting, line.Ran, line.Passed, endings)
+		if testsWith[result] == nil {
+			results = append(results, result)
+		}
+		testsWith[result] = append(testsWith[result], test)
 	}
-	return rows.String(), refused
+	table = "| scenario | setting | cases | passed | how they passed |\n|---|---|---|---|---|\n"
+	for _, result := range results {
+		table += fmt.Sprintf("| `%s` | %s |\n", strings.Join(testsWith[result], "`, `"), result)
+	}
+	return table, refused
 }

@@ -54,7 +54,7 @@ func TestGitHubWorkflow(t *testing.T) {
 		cmd.Stdin = strings.NewReader(workflow)
 		return cmd.CombinedOutput()
 	}
-	workflow := recipe(t, "# .github/workflows/certbook.yaml")
+	workflow := gitHubWorkflow(t)
 	out, err := lint(workflow)
 	require.NoError(t, err, "%s", out)
 

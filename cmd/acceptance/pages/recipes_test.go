@@ -68,3 +68,11 @@ func TestCronJobFitsTheNode(t *testing.T) {
 	require.Contains(t, string(applied), "{name: rhel-authorities, mountPath: /etc/pki/ca-trust,")
 	require.Contains(t, string(applied), "{name: rhel-authorities, hostPath: {path: /etc/pki/ca-trust, type: DirectoryOrCreate}}")
 }
+
+// gitHubWorkflow returns the workflow to which that page links.
+func gitHubWorkflow(t *testing.T) string {
+	t.Helper()
+	text, err := os.ReadFile("../../../docs/github/certbook.yaml")
+	require.NoError(t, err)
+	return string(text)
+}

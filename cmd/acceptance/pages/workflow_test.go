@@ -21,7 +21,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// These tests run the shell steps of the workflow in docs/reference/schedulers.md on a sandbox. They play the part of
+// These tests run the shell steps of the workflow in docs/github/certbook.yaml on a sandbox. They play the part of
 // GitHub's runner, and testdata/docker.sh that of Docker. TestImage in lab/e2e runs the same steps with the real image.
 
 const (
@@ -173,7 +173,7 @@ type workflowStep struct {
 
 func readWorkflow(t *testing.T) (w workflow) {
 	t.Helper()
-	require.NoError(t, yaml.Unmarshal([]byte(recipe(t, "# .github/workflows/certbook.yaml")), &w))
+	require.NoError(t, yaml.Unmarshal([]byte(gitHubWorkflow(t)), &w))
 	return w
 }
 
