@@ -67,10 +67,11 @@ func whatIsLeft(h *engine.HostReport, steps []*engine.StepReport, s Style) []str
 		return s.Say("step %s", display.Line(id))
 	}
 	var failed, remarks, toUndo []string
+	hasCause := false // A closed gate is no failure that could explain a later one.
 	for _, step := range steps {
-		followsFailure := step.Finally && len(failed) > 0
+		followsFailure := step.Finally && hasCause
 		if step.Status == engine.StatusFailed && !step.Tolerated && !followsFailure {
-			failed = append(failed, step.ID)
+			failed, hasCause = append(failed, step.ID), hasCause || !step.Gate
 		}
 	}
 	for _, id := range h.WithoutUndo {
