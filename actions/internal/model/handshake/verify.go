@@ -121,7 +121,9 @@ func (p Peer) AcceptsKey(leaf *x509.Certificate) bool {
 
 // HasUnknownKey reports whether this program does not know the type of a certificate's key, such as ML-DSA. A peer that
 // was built with a newer Go may know it, so neither that key nor its signatures count as damaged.
-func HasUnknownKey(c *x509.Certificate) bool { return c.PublicKey == nil }
+func HasUnknownKey(c *x509.Certificate) bool {
+	return c.PublicKey == nil && len(c.RawSubjectPublicKeyInfo) > 0
+}
 
 // LacksKey reports whether a certificate is known to fit none of the private keys that have these public parts.
 func LacksKey(keys []byte, c *x509.Certificate) bool {
