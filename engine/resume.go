@@ -198,7 +198,8 @@ func newQuestion(key resume.StepKey, logged *loggedStep) question {
 
 func (q question) String() string {
 	if q.precedesLoss {
-		return display.Message("the connection was lost after %s had begun, so it may have had its effect, as a reboot has: %s", q.step+onMachine(q.on), q.command)
+		return display.Message("the connection was lost after %s had begun, so it may have had its effect, as a reboot has; "+
+			"what counts is whether that effect is still there, since a cleanup may have taken it back: %s", q.step+onMachine(q.on), q.command)
 	}
 	if q.filesRestored {
 		return display.Message("a rollback has restored the files that %s had changed, "+

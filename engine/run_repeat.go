@@ -118,7 +118,7 @@ func (s *stepRun) stopForQuestion(ctx context.Context, failure error) error {
 	if s.regainContact(ctx, machine, patience) != nil {
 		return display.Errorf("%w; the host ends it within a minute, so wait that long before you check its effect", failure)
 	}
-	return display.Errorf("the connection to %s was lost during this step, which has ended, and may not be safe to repeat", machine.name)
+	return display.Errorf("the connection to %s was lost during this step, which no longer runs, and may not be safe to repeat", machine.name)
 }
 
 // runsCommand reports whether the step is a command, or the undo of one.

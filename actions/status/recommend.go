@@ -26,6 +26,11 @@ func (c *Cluster) Recommend(
 	rep *engine.Report, origin engine.Origin, runs history.Runs, scope advice.Scope,
 ) []advice.Advice {
 	g := goalOf(rep, origin, runs, scope)
+	// A new run would be refused, even without the host that is away.
+	awaitsHost := len(c.visit.unreachable) > 0 && g.finish.Verb == advice.VerbRun && !g.finish.Runs(advice.Recover) && !origin.BreakLock
+	if missed := runs.MissedCleanups(c.Keys().Has); awaitsHost && len(missed) > 0 {
+		g = Stopped{Operation: missed[0].Operation, Halfway: true}.loggedGoal(scope)
+	}
 	var before []advice.Step
 	if c.visit.hasCheck {
 		if earlier, found := LastStopped(runs, c.Keys().Has); found && g.isPartOf(earlier) {
