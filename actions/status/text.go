@@ -171,6 +171,10 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 // suitsTimer reports whether a timer with the flags of the last renewal may be suggested. Its overlays may be the
 // reason of a failure, and a timer has no standard input.
 func (c Cluster) suitsTimer() bool {
+	renewal, _ := c.memory.Site.Of(advice.Renew)
+	if slices.ContainsFunc(renewal.Files, func(file procedure.File) bool { return file.ByFleet }) {
+		return false // A timer of its own would bypass the waves of its fleet.
+	}
 	return c.Outcome == engine.OutcomeOK && len(c.Unfinished) == 0 && c.Inventory != "-" && !c.memory.isGone
 }
 

@@ -60,6 +60,8 @@ func followChains(t *testing.T, playbook string, giveGate func(*chains, string) 
 	looks := []string{"certbook status", "certbook check" + c.hosts, "certbook run check" + c.hosts}
 	isFleet := strings.HasPrefix(command, "certbook fleet")
 	if isFleet {
+		c.must("certbook fleet check fleet.yaml")
+		require.Contains(t, c.must("certbook plan --set force=true"+c.hosts), "lacks gates", "no rollout is needed for that")
 		looks = append(looks, "certbook fleet status fleet.yaml", "certbook fleet check fleet.yaml")
 	}
 

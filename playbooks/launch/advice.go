@@ -151,8 +151,9 @@ func (j *Job) Diagnose(check *Result) {
 	runs := j.cluster.allRuns()
 	j.adviserOf(check).DiagnoseCheck(check.Report, runs)
 	host, _ := firstChecked(check.Report)
-	isOfFleet := j.cluster.opt.AnyVariables // A fleet keeps a status of its own.
-	j.saveCheck(check, runs, host != "" && !isOfFleet)
+	isOfFleet := j.cluster.opt.AnyVariables                   // A fleet keeps a status of its own.
+	hasOverlaysOfFleet := len(j.cluster.opt.SiteOverlays) > 0 // A command for this cluster alone has to find them.
+	j.saveCheck(check, runs, host != "" && (!isOfFleet || hasOverlaysOfFleet))
 }
 
 // OutdatedKubeconfig returns the kubeconfig of this machine's user if it lacks what the masters have

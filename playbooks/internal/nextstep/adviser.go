@@ -178,6 +178,12 @@ func (a Adviser) Status(end Ending) status.Cluster {
 	if isRun {
 		record = a.withProcedure(record, end.Report)
 	}
+	// Before the first rollout, a fleet's check is the only command that knows the cluster's overlays.
+	introducesFleet := !isRun && len(record.Procedures) == 0 && len(a.Origin.Invocation.SiteOverlays) > 0
+	if introducesFleet {
+		record = record.With(procedure.Procedure{Playbook: advice.Renew, Settings: a.typedSettings(advice.Renew, a.Origin.Invocation), Files: a.SiteFiles()})
+		found.Remember(record)
+	}
 	scope := a.storedScope(record)
 	var next []advice.Advice
 	if end.NeedsAdvice {

@@ -118,17 +118,18 @@ func (a Adviser) commandWith(lacking []procedure.File, record procedure.Record) 
 	scope := a.scope(in, func(string) procedure.Settings { return settings })
 	run := advice.Run(playbook, in.Set...)
 	run.Limit, run.BreakLock = in.Limit, a.BreakLock
-	command := scope.ForUser().Again(run)
+	command, purpose := scope.ForUser().Again(run), display.Message("to run with those steps")
 	if playbook == "rollback" {
 		command = scope.ForUser().Complete(advice.Rollback(a.Origin.Undoes)).WithSettings(advice.Settings(settings))
 		command.Limit = in.Limit
+		purpose = display.Message("to have those steps, roll back with this command instead; they only run where files are restored")
 	}
 	isLeftOut := func(file procedure.File) bool {
 		return !slices.Contains(settings.Paths(), file.Path) && !(procedure.Procedure{Files: a.SiteFiles()}).Has(file)
 	}
 	if a.Origin.Resumes != "" || slices.ContainsFunc(lacking, isLeftOut) {
 		return advice.Manual(display.Message("no command does this work with all of those steps; " +
-			"every new run can have the steps that an overlay inserts at hook points"))
+			"to give them to every new run, move them to hook points in an overlay"))
 	}
 	if in.Fleet != "" { // A command for this cluster alone would bypass the waves.
 		missing := settings.Without(slices.Concat(in.Set, settingsOf(in).Paths())...)
@@ -136,7 +137,7 @@ func (a Adviser) commandWith(lacking []procedure.File, record procedure.Record) 
 		arguments := advice.Run(missing.Copy).WithSettings(advice.Settings(missing)).Arguments()[1:]
 		return advice.Manual(display.Message("to have those steps, add this to the command of the rollout: %s", string(advice.Join(arguments...))))
 	}
-	return command.After(display.Message("to run with those steps"))
+	return command.After(purpose)
 }
 
 // advisedSettings returns the settings with which a playbook is advised: those of the cluster's procedures, and those of
