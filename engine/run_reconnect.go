@@ -51,7 +51,14 @@ type hostLock struct {
 func (l *hostLock) held() Held { return *l.session.Load() }
 
 // errLockChanged says that a run cannot prove that it has had a host to itself.
-var errLockChanged = display.Errorf("its lock is no longer that of this run, so another run may have worked there")
+var errLockChanged error = &lockChangedError{
+	display.Errorf("its lock is no longer that of this run, so another run may have worked there"),
+}
+
+type lockChangedError struct{ error }
+
+// NeedsNewRun tells whoever advises the next step that a resume would trust changes which may be gone.
+func (*lockChangedError) NeedsNewRun() {}
 
 // reconnectTime returns ssh.reconnect of a host.
 func (x *execution) reconnectTime(h *hostState) time.Duration { return x.plan.Hosts[h.name].reconnect }

@@ -75,6 +75,10 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		g.finish, g.needsFix = g.finish.With(wayOut.Set.List()...).After(wayOut.Text), false
 	case origin.Invocation.Identity() == rollbackPlaybook && gateRefused:
 		g.instead = g.finish.With("health_gate=false").After(display.Message("or, if the run that you are rolling back has broken the cluster"))
+	case origin.Undoes == "" && errors.As(rep.Err, new(interface{ NeedsNewRun() })):
+		reason := display.Message("a resume would not notice what the other run has changed; once that has ended, start a new run")
+		g.finish = Stopped{Operation: operation}.namingCleanup(again(origin.Invocation, scope).After(reason))
+		g.finish.BreakLock, g.instead, g.needsFix = true, advice.Advice{}, false
 	case origin.Undoes == "" && errors.As(rep.Err, &mistake):
 		correction := display.Message("correct that step in its file, and start a new run")
 		g.finish = again(origin.Invocation, scope).After(correction)

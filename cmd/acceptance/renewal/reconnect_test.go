@@ -234,6 +234,7 @@ func TestReconnectStopsAfterASecondController(t *testing.T) {
 	bringBack()
 	require.Equal(t, 5, run.Ends(t))
 	require.Contains(t, run.Errors.String(), "another run may have worked there")
+	require.NotContains(t, run.Errors.String(), "certbook resume", "it would trust the file that the other run has replaced")
 	require.Len(t, f.read("starts"), 1)
 	require.Equal(t, "other", f.read("conf-m1"))
 }

@@ -24,10 +24,21 @@ func DescribeMissed(m history.MissedCleanup) string {
 	switch {
 	case len(m.Steps) != 1:
 		return display.Message("run %s: the cleanup hooks %s did not finish on %s", last.ID, hooks, host)
-	case slices.ContainsFunc(replay.Report().Steps[m.Host], hasFailed):
+	case slices.ContainsFunc(replay.Report().Steps[m.Host], hasFailed) && !hasLostHost(m):
 		return display.Message("run %s: the cleanup hook %s failed on %s", last.ID, hooks, host)
 	}
 	return display.Message("run %s: the cleanup hook %s did not finish on %s", last.ID, hooks, host)
+}
+
+// hasLostHost reports whether the last step that has failed on the host did so because its connection was lost.
+func hasLostHost(m history.MissedCleanup) (isLost bool) {
+	last := m.Operation.Last()
+	_ = history.DirOf(last.Log).Events(last.ID, func(e engine.Event) { // This log has just been read.
+		if e.Kind == engine.StepFailed && e.Host == m.Host {
+			isLost = e.Lost
+		}
+	})
+	return isLost
 }
 
 // MissedCleanupError returns the error of a new run that is refused because of missed steps.
@@ -35,6 +46,9 @@ func (a Adviser) MissedCleanupError(missed []history.MissedCleanup) error {
 	var lines []string
 	for _, m := range missed {
 		lines = append(lines, DescribeMissed(m))
+	}
+	if slices.ContainsFunc(missed, hasLostHost) {
+		lines = append(lines, display.Message("that run has lost a connection; a resume asks about a command that was cut off, but a new run repeats it"))
 	}
 	lines = append(lines, display.Message("no new run begins until the cleanup is done; nothing was changed"))
 	stopped := status.Stopped{Operation: missed[0].Operation}
