@@ -50,6 +50,7 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 		Seen:       c.seen.Load,
 		BreakLock:  o.BreakLock,
 
+		EarlierRuns:       c.runsBeforeThis,
 		InventoryOverlays: mapped(inventory.Overlays, schema.Text.Path),
 	}
 	adviser.Typed.BasedOn = origin.Invocation.BasedOn

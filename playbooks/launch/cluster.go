@@ -35,7 +35,8 @@ type known struct {
 	connections connect.Memory
 	noticed     sync.Map // the notices that were written
 
-	seen atomic.Pointer[engine.Report] // The status recognizes the cluster by this report, whatever its inventory is called.
+	seen        atomic.Pointer[engine.Report] // The status recognizes the cluster by this report, whatever its inventory is called.
+	runsAtStart atomic.Pointer[history.Runs]  // It is only set during a run.
 
 	dial func(context.Context, string) (engine.Machine, error) // Tests put hosts in memory in the place of the connections.
 }
@@ -69,6 +70,14 @@ func (c *Cluster) runs() history.Dir { return history.Dir(c.opt.RunDir) }
 func (c *Cluster) allRuns() history.Runs {
 	runs, _ := c.runs().Runs()
 	return runs
+}
+
+// runsBeforeThis is allRuns without the run that is under way. The index lacks that one, so its log would be read each time.
+func (c *Cluster) runsBeforeThis() history.Runs {
+	if runs := c.runsAtStart.Load(); runs != nil {
+		return *runs
+	}
+	return c.allRuns()
 }
 
 // runsAfter returns all runs as they will be when the one with an ID has written its last event.

@@ -67,6 +67,8 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 		return nil, err
 	}
 	j.warnOfUnconfinedCommands(ctx, plan, m)
+	j.cluster.runsAtStart.Store(new(j.cluster.allRuns()))
+	defer j.cluster.runsAtStart.Store(nil)
 	j.warnOfLacking(ctx, m, ctl)
 	log := &runLog{create: func() (*audit.Log, error) { return j.createLog(plan.Run.ID) }}
 	if err := log.open(j.BasedOn() == "prune" && isFull(j.cluster.opt.RunDir)); err != nil {

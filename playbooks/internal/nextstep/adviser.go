@@ -55,6 +55,8 @@ type Adviser struct {
 	SiteFiles func() []procedure.File // It returns those of Docs, which it only works out once.
 	Seen      func() *engine.Report   // It returns the last report about the hosts, or nil.
 	BreakLock bool
+
+	EarlierRuns func() history.Runs
 }
 
 // Scope returns what an advised command needs to work on all hosts of the run. Paths are as they were typed.

@@ -21,8 +21,7 @@ func (a Adviser) recall() (record procedure.Record, mayBeMoved bool) {
 	if rep := a.Seen(); rep != nil {
 		seen = status.Of(rep, a.Origin.Invocation, time.Now())
 	}
-	runs, _ := a.Runs.Runs() // 'certbook status' names logs that cannot be read.
-	record, mayBeMoved = status.In(string(a.Runs)).Procedures(seen, runs)
+	record, mayBeMoved = status.In(string(a.Runs)).Procedures(seen, a.EarlierRuns())
 	for _, p := range record.Procedures {
 		if !p.FromLog {
 			continue
