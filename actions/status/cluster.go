@@ -131,7 +131,7 @@ func (c Cluster) findings(filter func([]engine.Finding) []engine.Finding) []prob
 				i = len(list)
 				list = append(list, problem{Finding: f})
 			}
-			list[i].hosts = append(list[i].hosts, h.Host)
+			list[i].hosts = union(list[i].hosts, h.Host)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b problem) int { return a.Compare(b.Finding) })
