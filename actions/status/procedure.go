@@ -69,7 +69,9 @@ func (c Cluster) proceduresAfter(runs history.Runs) procedure.Record {
 		}
 		last = r
 		_, isKnown := record.Of(in.BasedOn)
-		hasCounted := r.HasReplaced() || r.Postponed || r.Waits || !isKnown && r.Outcome != engine.OutcomeUnchanged
+		wasHeldBack := r.Postponed || r.Waits
+		isFirstUse := !isKnown && r.Outcome != engine.OutcomeUnchanged
+		hasCounted := r.HasReplaced() || wasHeldBack || isFirstUse
 		mayReplace := r.Origin.Undoes == "" && (!isKnown || !r.Origin.Repair.HasCommand())
 		if procedure.HasProcedure(in.BasedOn) && hasCounted && mayReplace {
 			record = record.WithLast(loggedProcedure(in))
