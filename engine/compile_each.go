@@ -50,7 +50,7 @@ func (b *builder) bindItems(step *PlannedStep, written schema.Step, host Planned
 	}
 	if len(items) == 0 || step.Off != "" { // One skipped step tells the log and the report why nothing has run.
 		skipped := b.stepForItem(step, written, host, noItem{})
-		skipped.Off = cmp.Or(step.Off, "each has no items")
+		skipped.Off = cmp.Or(step.Off, emptyLoop)
 		skipped.hosts[host.Name].effect = Reads
 		steps = []*PlannedStep{skipped}
 	}

@@ -2,7 +2,7 @@ package engine
 
 import "strings"
 
-// The released format of the log has three facts only within the text of a message. This file is the only
+// The released format of the log has some facts only within the text of a message. This file is the only
 // place that takes them out. The texts below are part of that format, so they must never be reworded.
 
 const (
@@ -14,7 +14,23 @@ const (
 
 	// againFlag is in the error of a step that can only succeed if the user has an earlier step run again.
 	againFlag = " --again "
+
+	// These texts tell why a step was skipped.
+	disabledPrefix       = "disabled: "
+	emptyLoop            = "each has no items"
+	falseConditionPrefix = "condition is false: "
 )
+
+// TurnedOff returns why the step that an event ends was turned off, be it with off or with "when: false".
+// It returns "" for any other event.
+func (e Event) TurnedOff() string {
+	reason := strings.TrimPrefix(e.Message, disabledPrefix)
+	isOff := e.Disabled && reason != emptyLoop
+	if isOff || e.Message == falseConditionPrefix+"false" {
+		return reason
+	}
+	return ""
+}
 
 // postponement returns why the step that an event ends has postponed its play, or "" if it has not.
 func postponement(e Event) string {

@@ -111,7 +111,7 @@ func (s *stepRun) skipIfNotToRun(ctx context.Context) bool {
 	case s.earlier.verdict == resume.MarkDone:
 		s.markDone()
 	case s.step.Off != "":
-		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "disabled: " + s.step.Off, Disabled: true}, Result{})
+		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: disabledPrefix + s.step.Off, Disabled: true}, Result{})
 	case reason != "" && s.h.isHeldBack:
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: postponedPrefix + reason}, Result{})
 	case reason != "": // The gate has run on another host, so the report of this one does not have the reason yet.
@@ -163,7 +163,7 @@ func (s *stepRun) whySkipped(when *language.Expression) string {
 	if s.isAtIdlePlace() {
 		return "the steps at " + s.step.placed.Place + " have nothing to do here"
 	}
-	return "condition is false: " + when.Text
+	return falseConditionPrefix + when.Text
 }
 
 // isAtIdlePlace reports whether the step is at a place where nothing changes on this host.

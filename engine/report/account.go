@@ -28,8 +28,8 @@ func NewAccount(origin engine.Origin, events []engine.Event) Account {
 		e := n.last
 		_, word, detail := n.headline()
 		label := e.Time.UTC().Format(time.TimeOnly) + " " + n.subject()
-		if n.isTurnedOff() {
-			step := Line{e.Step, strings.TrimPrefix(e.Message, disabled)}
+		if reason := e.TurnedOff(); reason != "" {
+			step := Line{e.Step, reason}
 			if turnedOffOn[step] == nil {
 				account.TurnedOff = append(account.TurnedOff, step)
 			}
@@ -81,12 +81,6 @@ func otherDocuments(documents map[string]string, given *engine.Invocation) []str
 		isBuiltIn := strings.HasPrefix(document, "<")
 		return isBuiltIn || slices.ContainsFunc(named, func(file string) bool { return strings.HasSuffix("/"+file, "/"+end) })
 	})
-}
-
-// isTurnedOff reports whether an overlay has disabled the step, or has given it "when: false".
-func (n *entry) isTurnedOff() bool {
-	isEmptyLoop := n.last.Message == disabled+"each has no items"
-	return n.last.Disabled && !isEmptyLoop || n.last.Message == "condition is false: false"
 }
 
 // isGate reports whether the step has asked or decided if the run may go on.

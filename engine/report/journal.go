@@ -139,7 +139,7 @@ func (n *entry) write(w io.Writer, s Style) {
 	e := n.last
 	details := n.details(s)
 	color, word, detail := n.headline()
-	isRoutine := slices.Contains([]string{"", "ok", "skipped", "pending"}, word) && !n.isTurnedOff()
+	isRoutine := slices.Contains([]string{"", "ok", "skipped", "pending"}, word) && n.last.TurnedOff() == ""
 	if isRoutine && len(details) == 0 {
 		return
 	}

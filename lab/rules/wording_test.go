@@ -15,7 +15,6 @@ import (
 // mayReadMessages has the files that may look into a message, each with the reason why no value can serve.
 var mayReadMessages = map[string]string{
 	"actions/object/kube_object.go": "its Verb is an argument, and no message",
-	"engine/report/account.go":      "stored logs only say in words why a step was skipped",
 
 	// Other programs and libraries tell these things in no other way.
 	"actions/kube/input/yaml.go":    "the YAML parser",
