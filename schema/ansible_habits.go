@@ -47,6 +47,7 @@ var ansibleKeywords = []habit{
 	{"retries", "write retry: {attempts: 5, delay: 2s}"},
 	{"changed_when failed_when", "this is an argument of run-command, so it belongs below with"},
 	{"become become_user", "remove it; steps run as root, through sudo if needed"},
+	{"no_log", "remove it; the output of a command is only logged with log_output, and passwords belong in the secrets"},
 	{"tags", "remove it; to skip a step, give it a when with a variable"},
 	{"environment", "write env: [NAME=value] below with of run-command"},
 	{"roles include_tasks import_tasks", "write - include: FILE among the steps"},

@@ -82,6 +82,8 @@ func TestBrokenPlaybooks(t *testing.T) {
 		name, text string
 		want       []mistake
 	}{
+		{"undo beside with", head + "      - {id: a, action: x, undo: [b]}\n", []mistake{{"7:28",
+			`unknown key "undo"; files are rolled back by themselves; for a command, write undo: [PROGRAM, ARGUMENT] below with`}}},
 		{"unknown key", "version: 1\nnmae: x\nname: p\nplays: [{name: a, hosts: b, steps: []}]\n",
 			[]mistake{{"2:1", `unknown key "nmae"; did you mean "name"?`}}},
 		{"unknown key far from any", "version: 1\nname: p\nzzzzzz: 1\nplays: [{name: a, hosts: b, steps: []}]\n",

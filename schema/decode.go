@@ -331,6 +331,9 @@ func unknownKeyHint(name string, fields []Field) string {
 			return fmt.Sprintf("; did you mean %s: {%s: ...}?", f.Name, name)
 		}
 	}
+	if isStep := slices.Contains(fieldNames(fields), "with"); isStep && (name == "undo" || name == "rollback") {
+		return "; files are rolled back by themselves; for a command, write undo: [PROGRAM, ARGUMENT] below with"
+	}
 	return cmp.Or(insteadOfKey(name, fieldNames(fields)), suggestOrList(name, fieldNames(fields)))
 }
 

@@ -68,7 +68,7 @@ func (d *Decoder) decodeStep(item Value) Step {
 	for _, problem := range d.list[before:] {
 		problem.Minor = problem.Pos.Source == item.Source // A text that it includes may have a secret, which no error must quote.
 	}
-	if !item.has("id") {
+	if step.ID.Value == "" {
 		step.ID = Text{Value: fmt.Sprintf("step_%d_%d", item.Node.Line, item.Node.Column), Pos: item.Pos()}
 	}
 	if cmp.Or(step.When, &Text{}).Value == "" { // The compiler would report it again.

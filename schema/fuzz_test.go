@@ -12,8 +12,22 @@ import (
 )
 
 // checkFuzz checks invariants of every parse: no panic; a value or errors, and both
-// only if all errors are minor; every error is within the document and can be shown.
+// only if all errors are about keys; every error is within the document and can be shown.
 func checkFuzz(t *testing.T, src *schema.Source, value bool, err error) {
+	t.Helper()
+	checkErrors(t, src, value, err, func(d *schema.Diagnostic) bool {
+		return strings.HasPrefix(d.Message, "unknown key ") || strings.HasPrefix(d.Message, "duplicate key ")
+	})
+}
+
+// checkPlaybook is checkFuzz for a playbook, which is also returned with other minor errors, so that lint finds the rest
+// in the same round.
+func checkPlaybook(t *testing.T, src *schema.Source, p *schema.Playbook, err error) {
+	t.Helper()
+	checkErrors(t, src, p != nil, err, func(d *schema.Diagnostic) bool { return d.Minor && !d.Pos.Source.Text })
+}
+
+func checkErrors(t *testing.T, src *schema.Source, value bool, err error, isTolerated func(*schema.Diagnostic) bool) {
 	t.Helper()
 	if err == nil {
 		if !value {
@@ -30,7 +44,7 @@ func checkFuzz(t *testing.T, src *schema.Source, value bool, err error) {
 		if !errors.As(e, &d) {
 			continue // "and 3 more errors"
 		}
-		if value && (!d.Minor || d.Pos.Source.Text) {
+		if value && !isTolerated(d) {
 			t.Fatalf("a value with the mistake %s", d.Message)
 		}
 		if d.Pos.Source != src && d.Pos.Source.Included.Source != src {
@@ -55,7 +69,7 @@ func FuzzParsePlaybook(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		src := &schema.Source{Name: "fuzz.yaml", Data: data}
 		p, err := schema.ParsePlaybook(src)
-		checkFuzz(t, src, p != nil, err)
+		checkPlaybook(t, src, p, err)
 		if p == nil {
 			return
 		}
@@ -76,6 +90,7 @@ func FuzzInclude(f *testing.F) {
 	for _, text := range []string{"", drain, "version: 1\nsteps: [{id: a, action: x}, {id: a, action: y}, {include: steps.yaml}]\n", "version: 1\nsteps: [{id: '', action: x}, {id: b_a}]\n", whole} {
 		f.Add([]byte(text))
 	}
+	f.Add([]byte("version: 1\nsteps: [{id: [a], action: x}, {id: [a], action: x}]\n"))
 	files(f, map[string]string{"book.yaml": head + "      - include: steps.yaml\n      - {include: steps.yaml, as: b}\n"})
 	src := read(f, "book.yaml")
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -83,7 +98,7 @@ func FuzzInclude(f *testing.F) {
 			t.Fatal(err)
 		}
 		p, err := schema.ParsePlaybook(src)
-		checkFuzz(t, src, p != nil, err)
+		checkPlaybook(t, src, p, err)
 		if p == nil {
 			return
 		}
