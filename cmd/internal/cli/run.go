@@ -224,8 +224,12 @@ func (l job) finish(ctx context.Context, rep result) error {
 func (l job) timerHint(rep result) string {
 	in, style := rep.Origin.Invocation, l.prompts.std.style(l.prompts.std.err, false)
 	suitsTimer := in.Inventory != "-" && rep.Origin.Undoes == "" && rep.Outcome.OK() // A timer has no standard input.
-	if l.forTimer || !suitsTimer || !l.SuitsTimer() || style.Width == 0 ||
-		status.Of(rep.Report, in, time.Now()).Run.Renewed == 0 || timer.Installed(timer.Dir) {
+	isAtTerminal := !l.forTimer && style.Width > 0
+	if !isAtTerminal || !suitsTimer || !l.SuitsTimer() {
+		return ""
+	}
+	hasRenewed := status.Of(rep.Report, in, time.Now()).Run.Renewed > 0
+	if !hasRenewed || timer.Installed(timer.Dir) {
 		return ""
 	}
 	argv := []string{"install-timer"}
