@@ -88,6 +88,8 @@ func (p *planned) costs() []string {
 		}
 	}
 	switch {
+	case gaps.isTimeUnknown && len(gaps.untimed) > 0: // A fleet shows only these sentences, so they must name the hooks.
+		return append(texts, p.Say("This includes %s.", p.steps(gaps.untimed)))
 	case gaps.isTimeUnknown:
 		return texts
 	case len(gaps.untimed) > 0:

@@ -189,8 +189,12 @@ func (d *FleetDocument) reasons() [][]FleetCluster {
 func (d *FleetDocument) notes(s report.Style, all bool, room int) (text string, cut bool) {
 	for i, group := range d.reasons() {
 		reason, most := group[0].reason(s), 0
-		if short := display.Short(reason, 300); !all {
-			reason, most, cut = short, 4, cut || short != reason
+		if !all {
+			most = 4
+		}
+		saysWhatWillBeDone := d.Command == Plan && group[0].State == string(fleet.Due)
+		if short := display.Short(reason, 300); !all && !saysWhatWillBeDone {
+			reason, cut = short, cut || short != reason
 		}
 		note := display.Wrap(s.Names(names(group), most)+": "+reason, s.Width, 2) + "\n"
 		for _, advice := range group[0].advice() {
