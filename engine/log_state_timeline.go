@@ -292,6 +292,9 @@ func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 	switch e.Kind {
 	case StepChanged:
 		s.Changes = t.stepIntent
+		if e.Void { // The step was harmless. The action above cannot know that, because it has no arguments.
+			s.Effect = Waits
+		}
 	case StepOK:
 		// An earlier attempt may have made the change without seeing the step end.
 		if earlier := t.changeOfEarlierAttempt(e); earlier != nil {
