@@ -16,6 +16,12 @@ func addPasswords(known *secret.Set, args map[string]schema.Value) {
 	}
 }
 
+// Redact returns a text without the secrets of the plan, and without the passwords in its variables and commands.
+func (p *Plan) Redact(text string) string {
+	text, _ = p.secrets.CleanProse("", text)
+	return text
+}
+
 // commandLineOf returns the items of an argument as a command line. It is "" for a missing argument.
 func commandLineOf(argument schema.Value) string {
 	var command Command

@@ -6,10 +6,10 @@ import (
 	"certbook/schema/lazy"
 )
 
-// Redact is [Scrub] for a text that is shown or logged. It also hides the password in a URL, and that after a flag
-// such as curl's -u. It returns the values that it has hidden.
+// Redact is [Scrub] for a text that is shown or logged. It also hides the password in a URL, in the header
+// Authorization, and after a flag such as curl's -u. It returns the values that it has hidden.
 //
-// Scrub leaves these two forms alone, because a file is refused if Scrub finds something in it.
+// Scrub leaves these forms alone, because a file is refused if Scrub finds something in it.
 func Redact(key, text string) (clean string, hidden []string) {
 	hide := func(value string) string {
 		hidden = append(hidden, value)
@@ -45,6 +45,8 @@ var (
 	// loginInQuotedFlag matches a word such as '--user=ops:two words'.
 	loginInQuotedFlag = lazy.Regexp(`^'(?:-u|--(?:proxy-)?user=)` + loginName + untilSingleQuote)
 
+	loginInHeader = lazy.Regexp(`(?i)^authorization: ?(?:basic|bearer|token|apikey) ([\w.~+/-]+=*)`)
+
 	// noPassword matches what stands in the place of a password without being one: a variable of a shell or a playbook,
 	// the rest of a URL, a port with a query, or the tag of an image.
 	noPassword = lazy.Regexp(`^(?:"?\$(?:[{(]|[A-Z_][A-Z_\d]*(?:[\s"'@]|$))|//|\d+[?,]|[\w.-]+@sha256:)`)
@@ -53,7 +55,7 @@ var (
 	otherUseOfFlag = lazy.Regexp(`\b(?:date|rsync|(?:docker|podman|nerdctl) (?:run|exec|create))(?: -\S+(?: \S*[/=]\S*)?)* $`)
 )
 
-// replaceLogins replaces the password of each NAME:PASSWORD in a URL or after a flag.
+// replaceLogins replaces the password of each login in a URL, in a header or after a flag.
 func replaceLogins(text string, replace func(string) string) string {
 	var out strings.Builder
 	done := 0 // The text before this offset has been written to out.
@@ -79,6 +81,8 @@ func passwordAt(text string, at int) (from, to int) {
 	switch {
 	case strings.HasPrefix(rest, "://"):
 		match = loginInURL().FindStringSubmatchIndex(rest)
+	case strings.HasPrefix(rest[1:], "uthorization:"): // The name of a header may begin in either case.
+		match = loginInHeader().FindStringSubmatchIndex(rest)
 	case strings.HasPrefix(rest, "'-"):
 		match = loginInQuotedFlag().FindStringSubmatchIndex(rest)
 	case rest[0] == '-' && (at == 0 || !inWord[text[at-1]]):

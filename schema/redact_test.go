@@ -28,6 +28,8 @@ func TestRedactHidesThePasswordOfALogin(t *testing.T) {
 		`sh -c 'curl -u ops:<'\''two words'\''> lb'`,
 		`sh -c 'curl lb -u $USER:<hunter2>'`,
 		`argv: [curl, -u, "ops:<hunter2>", lb]`,
+		"curl -H 'Authorization: Token <hunter2>' lb",
+		`curl -H "proxy-authorization:Basic <b3BzOjE=>" lb`,
 		"docker exec etcd etcdctl --user root:<hunter2> get /",
 	} {
 		before, rest, _ := strings.Cut(marked, "<")
@@ -46,6 +48,7 @@ func TestRedactLeavesWhatOnlyResemblesALogin(t *testing.T) {
 	for _, text := range []string{
 		"date -u +%H:%M", "docker run --rm -u 1000:1000 app", "rsync -au m1:/etc/a .", "journalctl -u kubelet: exit status 1",
 		"https://lb:8443/users/kim@example.org", "https://lb:8443?to=a@b", "https://[::1]:6443/a@b", "ssh://ops@m1:22",
+		"authorization: mode Webhook", `curl -H "Authorization: Token $TOKEN"`,
 		"docker://etcd:3.5@sha256:0a", "probe -u https://lb", `curl -u "ops:$PASSWORD" lb`, "curl -u ops:${vars.x}", "set -eu\na:b",
 	} {
 		clean, _ := schema.Redact("", text)

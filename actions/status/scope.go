@@ -8,6 +8,7 @@ import (
 	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
 	"certbook/internal/procedure"
+	"certbook/internal/setflag"
 	"certbook/schema"
 	"certbook/schema/advice"
 )
@@ -90,10 +91,16 @@ func (c *Cluster) keepScope(scope advice.Scope) {
 	c.memory.Advised = map[string]procedure.Settings{}
 	for _, playbook := range slices.DeleteFunc(advised, func(name string) bool { return name == "" }) {
 		settings := scope.SettingsFor(advice.Run(playbook))
-		settings.Set = slices.DeleteFunc(settings.Set, threshold.IsSetBy)
-		for i, assignment := range settings.Set {
-			settings.Set[i], _ = schema.Redact("", assignment) // Somebody may have set a password.
-		}
+		settings.Set = withoutPasswords(slices.DeleteFunc(settings.Set, threshold.IsSetBy))
 		c.memory.Advised[playbook] = procedure.Settings(settings)
 	}
+}
+
+// withoutPasswords returns the values of --set as the status may store and show them.
+func withoutPasswords(assignments []string) (shown []string) {
+	for _, assignment := range assignments {
+		text, _ := schema.Redact("", setflag.Shown(assignment))
+		shown = append(shown, text)
+	}
+	return shown
 }

@@ -39,3 +39,14 @@ func TestOnlyProblemsNeedAttention(t *testing.T) {
 		require.Contains(t, text.String(), "something is odd", code)
 	}
 }
+
+func TestHostWithTwoEqualFindingsIsNamedOnce(t *testing.T) {
+	odd := engine.Finding{What: "something is odd"}
+	c := Cluster{Outcome: engine.OutcomeOK, Hosts: []overview.HostCheck{
+		{Host: "m1", Expiry: &certs.Expiry{}, Findings: []engine.Finding{odd, odd}},
+		{Host: "m2", Expiry: &certs.Expiry{}},
+	}}
+	var text strings.Builder
+	Text(&text, []Cluster{c}, time.Now(), true, 0)
+	require.Contains(t, text.String(), "  m1: something is odd")
+}

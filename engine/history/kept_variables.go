@@ -8,6 +8,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/system"
+	"certbook/internal/setflag"
 	"certbook/schema"
 )
 
@@ -40,7 +41,12 @@ func (r *Run) restoreVariables() {
 	data, err := os.ReadFile(file)
 	isTrusted := err == nil && checkLog(file) == nil
 	var set []string
-	if isTrusted && r.Origin.Invocation != nil && json.Unmarshal(data, &set) == nil {
-		r.Origin.Invocation.Set = set
+	logged := r.Origin.Invocation
+	if !isTrusted || logged == nil || json.Unmarshal(data, &set) != nil {
+		return
 	}
+	for i := range min(len(set), len(logged.Set)) {
+		setflag.ShowAs(set[i], logged.Set[i])
+	}
+	logged.Set = set
 }

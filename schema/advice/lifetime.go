@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/internal/setflag"
 	"certbook/schema"
 	"certbook/schema/lazy"
 )
@@ -87,7 +88,7 @@ func (a Advice) With(set ...string) Advice {
 	added := Advice{Set: Join(set...)}
 	for _, assignment := range a.Set.List() {
 		if added.Variable(nameIn(assignment)) == "" {
-			scrubbed, _ := schema.Redact("", assignment) // Somebody may have set a password.
+			scrubbed, _ := schema.Redact("", setflag.Shown(assignment)) // Somebody may have set a password.
 			set = append(slices.Clip(set), scrubbed)
 		}
 	}

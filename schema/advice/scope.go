@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"certbook/internal/setflag"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -112,7 +113,7 @@ func (s Settings) flags() []string {
 	flags := appendFlag(nil, "-f", s.Overlays...)
 	flags = appendFlag(flags, "--vars", s.Vars...)
 	for _, assignment := range s.Set {
-		scrubbed, _ := schema.Redact("", assignment) // Somebody may have set a password.
+		scrubbed, _ := schema.Redact("", setflag.Shown(assignment)) // Somebody may have set a password.
 		flags = appendFlag(flags, "--set", scrubbed)
 	}
 	return appendFlag(flags, "--exchange", s.Exchange)

@@ -10,6 +10,7 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/internal/procedure"
+	"certbook/internal/setflag"
 	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -103,7 +104,7 @@ func repeatFlag(flag *pflag.Flag, name string, form pathForm) (args []string) {
 // withoutSecrets hides what looks like a secret, since somebody may have given a password to --set.
 func withoutSecrets(args []string) (shown []string) {
 	for _, arg := range args {
-		scrubbed, _ := schema.Redact("", arg)
+		scrubbed, _ := schema.Redact("", setflag.Shown(arg))
 		shown = append(shown, scrubbed)
 	}
 	return shown

@@ -11,6 +11,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/host/openssh"
+	"certbook/internal/setflag"
 )
 
 // compiler returns a compiler that has the documents, and so knows the values of their variables.
@@ -33,7 +34,14 @@ func (l *Loaded) Compile(registry engine.Registry, run engine.RunInfo) (*engine.
 	compiler := l.compiler()
 	compiler.Registry = registry
 	compiler.Run = run
-	return compiler.Compile()
+	plan, err := compiler.Compile()
+	if err != nil {
+		return nil, err
+	}
+	for _, assignment := range l.request.Set {
+		setflag.ShowAs(assignment, plan.Redact(assignment))
+	}
+	return plan, nil
 }
 
 // NewDryRun describes a dry run that begins now.

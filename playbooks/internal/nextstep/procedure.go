@@ -8,6 +8,7 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/internal/procedure"
+	"certbook/internal/setflag"
 	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -47,7 +48,7 @@ func (a Adviser) present() procedure.Procedure {
 // scrubbed returns assignments without the values that look like secrets.
 func scrubbed(assignments []string) (list []string) {
 	for _, assignment := range assignments {
-		text, _ := schema.Redact("", assignment)
+		text, _ := schema.Redact("", setflag.Shown(assignment))
 		list = append(list, text)
 	}
 	return list
