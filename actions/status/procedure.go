@@ -93,7 +93,7 @@ func (c Cluster) proceduresAfter(runs history.Runs) procedure.Record {
 
 func loggedProcedure(in *engine.Invocation) procedure.Procedure {
 	settings := ScopeOf(in).SettingsFor(advice.Run(in.Identity()))
-	settings.Set = withoutPasswords(slices.DeleteFunc(settings.Set, threshold.IsSetBy))
+	settings.Set = advice.Redacted(slices.DeleteFunc(settings.Set, threshold.IsSetBy))
 	return procedure.Procedure{Playbook: in.Identity(), Settings: procedure.Settings(settings), FromLog: true}
 }
 
@@ -101,7 +101,7 @@ func loggedWork(r *history.Run) procedure.Work {
 	in := r.Origin.Invocation
 	work := procedure.Work{Playbook: in.Identity(), Name: r.Origin.Playbook, Limit: in.Limit, Hosts: r.Hosts, Run: r.ID}
 	work.Settings = procedure.Settings(ScopeOf(in).Settings(in.Identity()))
-	work.Set = withoutPasswords(work.Set)
+	work.Set = advice.Redacted(work.Set)
 	work.Asks = procedure.AsksIn(in.Set)
 	return work
 }

@@ -8,8 +8,6 @@ import (
 	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
 	"certbook/internal/procedure"
-	"certbook/internal/setflag"
-	"certbook/schema"
 	"certbook/schema/advice"
 )
 
@@ -91,16 +89,7 @@ func (c *Cluster) keepScope(scope advice.Scope) {
 	c.memory.Advised = map[string]procedure.Settings{}
 	for _, playbook := range slices.DeleteFunc(advised, func(name string) bool { return name == "" }) {
 		settings := scope.SettingsFor(advice.Run(playbook))
-		settings.Set = withoutPasswords(slices.DeleteFunc(settings.Set, threshold.IsSetBy))
+		settings.Set = advice.Redacted(slices.DeleteFunc(settings.Set, threshold.IsSetBy))
 		c.memory.Advised[playbook] = procedure.Settings(settings)
 	}
-}
-
-// withoutPasswords returns the values of --set as the status may store and show them.
-func withoutPasswords(assignments []string) (shown []string) {
-	for _, assignment := range assignments {
-		text, _ := schema.Redact("", setflag.Shown(assignment))
-		shown = append(shown, text)
-	}
-	return shown
 }

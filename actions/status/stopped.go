@@ -95,7 +95,7 @@ func (s Stopped) rollbackAgain(r *history.Run, scope advice.Scope) advice.Advice
 	if r.Outcome != engine.OutcomeOK && isLimited(r) {
 		command.Limit = in.Limit
 	}
-	command.Set = advice.Join(withoutPasswords(in.Set)...)
+	command.Set = advice.Join(advice.Redacted(in.Set)...)
 	return command.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars})
 }
 

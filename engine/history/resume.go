@@ -11,6 +11,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/release"
+	"certbook/internal/setflag"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -112,7 +113,7 @@ func (r *Run) checkResumable() error {
 	case r.Origin.Undoes != "":
 		return display.Errorf("run %s is a rollback and cannot be resumed; retry with 'certbook rollback %s'", r.ID, r.Origin.Undoes)
 	}
-	if in := r.Origin.Invocation; in != nil && slices.ContainsFunc(in.Set, func(set string) bool { return strings.Contains(set, "REDACTED") }) {
+	if in := r.Origin.Invocation; in != nil && slices.ContainsFunc(in.Set, setflag.IsRedacted) {
 		return errors.New("cannot resume: the log does not have the values of all --set flags, as they looked like secrets; start a new run with the same flags")
 	}
 	return nil

@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"certbook/engine/system"
+	"certbook/internal/setflag"
 )
 
 const savedName = "plan.json"
@@ -56,7 +56,7 @@ func (d Dir) SavedPlan(id string, data []byte) (*Run, error) {
 	if err := checkLog(copied); err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(run.Origin.Invocation.Set, func(set string) bool { return strings.Contains(set, "REDACTED") }) {
+	if slices.ContainsFunc(run.Origin.Invocation.Set, setflag.IsRedacted) {
 		return nil, fmt.Errorf("the log of plan %s does not have the values of all --set flags, as they looked like secrets", id)
 	}
 	return run, nil

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"certbook/internal/setflag"
 )
 
 // Settings is the stored form of advice.Settings, which describes the fields. Each can be converted to the other.
@@ -87,7 +89,7 @@ func (s Settings) With(later Settings) Settings {
 // variables whose values were not stored.
 func (s Settings) Reviewed() Settings {
 	isUsable := func(assignment string) bool {
-		return !slices.Contains(s.Outdated, assignment) && !strings.Contains(assignment, "REDACTED")
+		return !slices.Contains(s.Outdated, assignment) && !setflag.IsRedacted(assignment)
 	}
 	s.Outdated = slices.Concat(s.Gone(), slices.DeleteFunc(slices.Clone(s.Set), isUsable))
 	return s

@@ -5,7 +5,10 @@
 // answer is kept for the whole process, as its command line is.
 package setflag
 
-import "sync"
+import (
+	"strings"
+	"sync"
+)
 
 // shown maps each such NAME=VALUE to its form without the password.
 var shown sync.Map
@@ -23,4 +26,10 @@ func Shown(assignment string) string {
 		return text.(string)
 	}
 	return assignment
+}
+
+// IsRedacted reports whether an assignment has lost a part of its value, so that no run can use it.
+func IsRedacted(assignment string) bool {
+	_, value, _ := strings.Cut(assignment, "=")
+	return strings.Contains(value, "REDACTED")
 }

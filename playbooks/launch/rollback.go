@@ -11,6 +11,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/setflag"
 	"certbook/playbooks/internal/rollback"
 	"certbook/schema/display"
 )
@@ -118,7 +119,7 @@ func (c *Cluster) undo(ctx context.Context, past *history.Rollback) *engine.Undo
 // planOf compiles the documents of an earlier run, which must be unchanged.
 func (c *Cluster) planOf(ctx context.Context, run *history.Run) (*engine.Plan, error) {
 	o, in := c.opt, run.Origin.Invocation
-	if slices.ContainsFunc(in.Set, func(set string) bool { return strings.Contains(set, "REDACTED") }) {
+	if slices.ContainsFunc(in.Set, setflag.IsRedacted) {
 		return nil, errors.New("its log does not have the values of all --set flags")
 	}
 	o.Notices = io.Discard

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/internal/setflag"
-	"certbook/schema"
 	"certbook/schema/lazy"
 )
 
@@ -86,10 +84,9 @@ func (s Scope) Again(earlier Advice, set ...string) Advice {
 // With returns the advice with more variables, in place of the values that it had for them.
 func (a Advice) With(set ...string) Advice {
 	added := Advice{Set: Join(set...)}
-	for _, assignment := range a.Set.List() {
+	for _, assignment := range Redacted(a.Set.List()) {
 		if added.Variable(nameIn(assignment)) == "" {
-			scrubbed, _ := schema.Redact("", setflag.Shown(assignment)) // Somebody may have set a password.
-			set = append(slices.Clip(set), scrubbed)
+			set = append(slices.Clip(set), assignment)
 		}
 	}
 	a.Set = Join(set...)

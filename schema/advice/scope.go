@@ -112,9 +112,15 @@ func (a Advice) WithSettings(settings Settings) Advice {
 func (s Settings) flags() []string {
 	flags := appendFlag(nil, "-f", s.Overlays...)
 	flags = appendFlag(flags, "--vars", s.Vars...)
-	for _, assignment := range s.Set {
-		scrubbed, _ := schema.Redact("", setflag.Shown(assignment)) // Somebody may have set a password.
-		flags = appendFlag(flags, "--set", scrubbed)
-	}
+	flags = appendFlag(flags, "--set", Redacted(s.Set)...)
 	return appendFlag(flags, "--exchange", s.Exchange)
+}
+
+// Redacted returns the words of a command as they may be shown or stored. Somebody may have given a password to --set.
+func Redacted(words []string) (shown []string) {
+	for _, word := range words {
+		text, _ := schema.Redact("", setflag.Shown(word))
+		shown = append(shown, text)
+	}
+	return shown
 }

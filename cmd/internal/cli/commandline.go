@@ -10,8 +10,6 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/internal/procedure"
-	"certbook/internal/setflag"
-	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -77,7 +75,7 @@ func wordsOfFlags(given *pflag.FlagSet, isWanted func(name string) bool) (words 
 		}
 		words = append(words, repeatFlag(f, name, asGiven)...)
 	})
-	return withoutSecrets(words)
+	return advice.Redacted(words)
 }
 
 // repeatFlag returns the arguments that give a flag its present value, under one of its names.
@@ -99,15 +97,6 @@ func repeatFlag(flag *pflag.Flag, name string, form pathForm) (args []string) {
 		args = append(args, name, value)
 	}
 	return args
-}
-
-// withoutSecrets hides what looks like a secret, since somebody may have given a password to --set.
-func withoutSecrets(args []string) (shown []string) {
-	for _, arg := range args {
-		scrubbed, _ := schema.Redact("", setflag.Shown(arg))
-		shown = append(shown, scrubbed)
-	}
-	return shown
 }
 
 // following returns a function like that of sameHosts. Its commands also get what the cluster's procedure has beyond the

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"github.com/spf13/pflag"
@@ -41,13 +42,13 @@ func (j *fleetJob) runCommand(form pathForm) string {
 		args = append(args, j.playbook)
 	}
 	args = append(args, j.givenFlags(form, rolloutFlags...)...)
-	return fleetCommandLine([]string{"run"}, withoutSecrets(args))
+	return fleetCommandLine([]string{"run"}, advice.Redacted(args))
 }
 
 // commandLine returns 'certbook fleet' with arguments, and with those of the named flags that were given.
 // It works in any directory.
 func (j *fleetJob) commandLine(args, flags []string) string {
-	return fleetCommandLine(args, withoutSecrets(j.givenFlags(absolutePath, flags...)))
+	return fleetCommandLine(args, advice.Redacted(j.givenFlags(absolutePath, flags...)))
 }
 
 func fleetCommandLine(args, more []string) string {

@@ -126,7 +126,7 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 	}
 	l.printLacking(rep)
 	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) && len(l.Lacks(rep.Result)) == 0 {
-		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, commandLine(withoutSecrets(next[1:])...)) // The plan may have found more passwords.
+		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, commandLine(advice.Redacted(next[1:])...)) // The plan may have found more passwords.
 	}
 	if detailed && (rep.HasStep(engine.StatusPlanned) || rep.Attention) {
 		return cmp.Or(l.outcome(now), error(&exitError{code: 3}))

@@ -3,6 +3,7 @@ package documents
 import (
 	"strings"
 
+	"certbook/internal/setflag"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -11,7 +12,7 @@ import (
 func checkHiddenValues(r Request) error {
 	isNewRun := !r.Lint && !r.AcceptSlips
 	for _, assignment := range r.Set {
-		if name, value, _ := strings.Cut(assignment, "="); isNewRun && strings.Contains(value, "REDACTED") {
+		if name, _, _ := strings.Cut(assignment, "="); isNewRun && setflag.IsRedacted(assignment) {
 			return display.Errorf("--set %s has REDACTED instead of a secret; put the real value there", name)
 		}
 	}

@@ -8,8 +8,6 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/internal/procedure"
-	"certbook/internal/setflag"
-	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -40,18 +38,9 @@ func (a Adviser) present() procedure.Procedure {
 	in := a.Origin.Invocation
 	p := procedure.Procedure{Playbook: in.Identity(), Settings: a.typedSettings(in.Identity(), in), Files: a.SiteFiles()}
 	isThreshold := func(assignment string) bool { return procedure.NameIn(assignment) == "renew_before" } // The status keeps that itself.
-	p.Set = scrubbed(slices.DeleteFunc(advice.LastingFor(p.Playbook, p.Set, advice.ForCluster), isThreshold))
-	p.ForGates = scrubbed(advice.LastingFor(p.Playbook, a.Docs.SetForGates(), advice.ForCluster))
+	p.Set = advice.Redacted(slices.DeleteFunc(advice.LastingFor(p.Playbook, p.Set, advice.ForCluster), isThreshold))
+	p.ForGates = advice.Redacted(advice.LastingFor(p.Playbook, a.Docs.SetForGates(), advice.ForCluster))
 	return p
-}
-
-// scrubbed returns assignments without the values that look like secrets.
-func scrubbed(assignments []string) (list []string) {
-	for _, assignment := range assignments {
-		text, _ := schema.Redact("", setflag.Shown(assignment))
-		list = append(list, text)
-	}
-	return list
 }
 
 // lacking returns the gates and hooks that the cluster's runs have had, and that this one does not have.

@@ -99,7 +99,7 @@ func (a Adviser) work(record procedure.Record, rep *engine.Report) procedure.Wor
 	if len(rep.Holds()) > 0 || rep.Outcome != engine.OutcomeOK { // The command that repeats it must not lack anything.
 		work.Settings = a.advisedSettings(work.Playbook, record, in)
 	}
-	work.Set, work.Asks = scrubbed(work.Set), procedure.AsksIn(in.Set)
+	work.Set, work.Asks = advice.Redacted(work.Set), procedure.AsksIn(in.Set)
 	isOfSite := func(assignment string) bool { return !playbooks.Declares(procedure.NameIn(assignment)) }
 	work.Widens = slices.DeleteFunc(advice.LastingFor(work.Playbook, work.Set, advice.ForCluster), isOfSite)
 	return work
