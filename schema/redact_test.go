@@ -55,3 +55,16 @@ func TestRedactLeavesWhatOnlyResemblesALogin(t *testing.T) {
 		assert.Equal(t, text, clean)
 	}
 }
+
+func TestRedactKeepsTheOtherParametersOfAURL(t *testing.T) {
+	for text, want := range map[string]string{
+		"https://lb/?token=hunter2&action=disable":           "https://lb/?token=REDACTED&action=disable",
+		"https://lb/?a=1&token=hunter2&b=2&password=hunter3": "https://lb/?a=1&token=REDACTED&b=2&password=REDACTED",
+		"lb_password=hunter&two=2":                           "lb_password=REDACTED",
+	} {
+		clean, _ := schema.Redact("", text)
+		assert.Equal(t, want, clean)
+		clean, _ = schema.Redact("", clean)
+		assert.Equal(t, want, clean)
+	}
+}

@@ -25,6 +25,8 @@ var (
 	// secretBegins matches a line whose secret begins on the next line.
 	secretBegins = lazy.Regexp(`(?i)(?:` + SecretNames + `)["']?\s*:\s*(?:[|>][-+0-9]*\s*)?(?:#.*)?$`)
 	secretName   = lazy.Regexp(`(?i)(?:` + SecretNames + `)$`)
+	// valueInQuery captures the value of a parameter of a URL that another one follows.
+	valueInQuery = lazy.Regexp(`^([^&"']+)&[\w.-]+=`)
 )
 
 // secretForm is a way to write a secret. The expression matches from the start of a word that contains one
@@ -105,6 +107,9 @@ func (f secretForm) replaceValues(text string, replace func(string) string) stri
 			continue
 		}
 		valueStart, valueEnd := at+m[4], at+m[5]
+		if isInQuery := strings.HasSuffix(text[:at], "?") || strings.HasSuffix(text[:at], "&"); isInQuery {
+			valueEnd = valueStart + len(withoutLaterParameters(text[valueStart:valueEnd]))
+		}
 		name, value := text[at+m[2]:at+m[3]], text[valueStart:valueEnd]
 		out.WriteString(text[done:valueStart])
 		done = valueStart
@@ -115,6 +120,16 @@ func (f secretForm) replaceValues(text string, replace func(string) string) stri
 		}
 		at = done
 	}
+}
+
+// withoutLaterParameters returns the value with which the rest of a URL's query begins. The later parameters tell what
+// the request does, so they stay visible.
+func withoutLaterParameters(rest string) string {
+	const longestQuery = 4000 // The rest is searched again for each secret in it.
+	if match := valueInQuery().FindStringSubmatch(rest); match != nil && len(rest) <= longestQuery {
+		return match[1]
+	}
+	return rest
 }
 
 type word struct{ start, length int }
