@@ -31,6 +31,14 @@ func TestPlanOfAFleetRollbackHasEveryRun(t *testing.T) {
 	require.Equal(t, 2, strings.Count(plan, "uncordon"), plan)
 }
 
+func TestPlanOfAFleetRollbackSaysWhatItCannotUndo(t *testing.T) {
+	t.Parallel()
+	g := newSandboxFleet(t, 1)
+	g.write("p.yaml", "%s", "{version: 1, name: p, plays: [{name: one, hosts: m1, steps: [{id: out, action: run-command, with: {argv: [echo]}}]}]}")
+	g.exits(0, "fleet", "run", g.path("fleet.yaml"), g.path("p.yaml"), "--yes")
+	require.Contains(t, g.exits(0, "fleet", "rollback", g.path("fleet.yaml"), "--plan"), "a rollback cannot undo these steps: out")
+}
+
 // A rollout halts at a smoke test that logs in, and somebody resumes the cluster's run by hand.
 func TestFleetStatusAfterAResumeByHand(t *testing.T) {
 	t.Parallel()

@@ -67,6 +67,9 @@ func (c Cluster) planUndoOf(ctx context.Context, op history.Operation) fleet.Rep
 		out.Outcome = fleet.Due
 		out.Reason = display.Message("The files are as before the rollout. The rollback verifies and records that.")
 	}
+	for _, warning := range report.Warnings(r.Report) { // One may say that a step cannot be undone.
+		out.Reason += "\n" + display.Message("warning: %s", warning.What)
+	}
 	return out
 }
 
