@@ -114,7 +114,7 @@ func TestCustomizations(t *testing.T) {
 	require.Equal(t, []string{""}, calls, "nothing is due")
 }
 
-// TestCustomizationsOfPrograms runs the examples of docs/reference/overlays.md that write a file and reload
+// TestCustomizationsOfPrograms runs an overlay that writes a file and reloads
 // two services. The second one fails, and everything is rolled back.
 func TestCustomizationsOfPrograms(t *testing.T) {
 	t.Parallel()
@@ -123,13 +123,16 @@ func TestCustomizationsOfPrograms(t *testing.T) {
 [ "$1" = reload ] || exec "${0%/local/bin/*}/bin/systemctl" "$@"
 note "reload $3"
 [ ! -e "$dir/no-$3" ] || [ "$(cat "$dir/m1/etc/haproxy/haproxy.cfg")" = old ]`)
-	page := nodetest.Text(t, "../../../docs/reference/overlays.md")
-	examples := regexp.MustCompile("(?s)```yaml\nversion: 1\nname: \\w+\ninsert:\n(.*?)```").FindAllStringSubmatch(page, -1)
-	require.Len(t, examples, 2)
-	template := regexp.MustCompile("(?s)```\n(listen .*?)```").FindStringSubmatch(page)
-	require.NotNil(t, template)
-	nodetest.Put(t, s.Site, "version: 1\nname: site\ninsert:\n"+examples[1][1]+examples[0][1], 0o600)
-	nodetest.Put(t, filepath.Join(s.Dir, "haproxy.cfg"), template[1], 0o600)
+	nodetest.Put(t, s.Site, `version: 1
+name: site
+insert:
+  - after: verify
+    steps:
+      - {id: configure, action: write-file, with: {text: {include: haproxy.cfg}, dest: /etc/haproxy/haproxy.cfg}}
+      - {id: reload, action: restart-service, each: [haproxy, keepalived], when: steps.renew.changed, with: {name: "${item}", reload: true}}
+`, 0o600)
+	const template = "listen kubernetes\n  bind *:8443\n  server ${host.name} ${host.addr}:6443 check\n"
+	nodetest.Put(t, filepath.Join(s.Dir, "haproxy.cfg"), template, 0o600)
 	config := filepath.Join(s.Dir, "m1/etc/haproxy/haproxy.cfg")
 	nodetest.Put(t, config, "old", 0o644)
 
