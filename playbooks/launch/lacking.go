@@ -30,6 +30,9 @@ func (j *Job) warnOfLacking(ctx context.Context, m mode, ctl Control) {
 		}
 	}
 	warnings := j.Lacks(plan)
+	if j.origin.Undoes != "" { // It is too late to advise another rollback, which would find nothing left to restore.
+		warnings = warnings[:min(1, len(warnings))]
+	}
 	*m.warnings = append(*m.warnings, warnings...)
 	if wasNotAsked := j.options(m).Yes; wasNotAsked {
 		j.warn(warnings...)

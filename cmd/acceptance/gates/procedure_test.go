@@ -4,6 +4,7 @@ package gates_test
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -53,6 +54,19 @@ func TestRunNoticesWhatItLacks(t *testing.T) {
 
 	r.says(0, ours+" --yes -f gate.yaml")
 	require.Equal(t, 2, strings.Count(r.says(0, ours+" --yes --set text=d"), lacking), "at the start and in the summary")
+}
+
+func TestAnotherRollbackIsOnlyAdvisedBeforeTheQuestion(t *testing.T) {
+	r := siteWithProcedure(t)
+	r.write("ours.yaml", strings.Replace(asRenewal, "}}]}", "}}, {place: after_host}]}", 1))
+	r.write("gate.yaml", `{version: 1, insert: [{at: after_host, steps: [{id: smoke, action: run-command, with: {argv: [echo], harmless: true}}]}]}`)
+	run := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(r.says(0, ours+" --yes -f gate.yaml --set text=b"))
+
+	_, asked := r.answer("rollback "+run, "yes")
+	require.Regexp(t, `certbook rollback \S+ -f \S+gate.yaml -i \S+canary.yaml.*\nRun this plan\?`, asked)
+	logged := r.says(0, "audit show -o json")
+	require.Contains(t, logged, "lacks gates or hooks")
+	require.NotContains(t, logged, "this command instead")
 }
 
 func TestEditedOrMovedOverlayIsNotLacked(t *testing.T) {

@@ -73,6 +73,7 @@ func (a Adviser) MayLack() bool {
 }
 
 // Lacks returns the warnings for a run that would change hosts without gates or hooks that the cluster's runs have had.
+// The first names those steps, and the second says how to have them.
 func (a Adviser) Lacks() []string {
 	record, _ := a.recall()
 	lacking := a.lacking(record)
@@ -109,8 +110,7 @@ func (a Adviser) commandWith(lacking []procedure.File, record procedure.Record) 
 	run.Limit, run.BreakLock = in.Limit, a.BreakLock
 	command, purpose := scope.ForUser().Again(run), display.Message("to run with those steps")
 	if playbook == "rollback" {
-		command = scope.ForUser().Complete(advice.Rollback(a.Origin.Undoes)).WithSettings(advice.Settings(settings))
-		command.Limit = in.Limit
+		command = a.sameRollback(scope).WithSettings(advice.Settings(settings))
 		purpose = display.Message("to have those steps, roll back with this command instead; they only run where files are restored")
 	}
 	isLeftOut := func(file procedure.File) bool {
@@ -127,6 +127,16 @@ func (a Adviser) commandWith(lacking []procedure.File, record procedure.Record) 
 		return advice.Manual(display.Message("to have those steps, add this to the command of the rollout: %s", string(advice.Join(arguments...))))
 	}
 	return command.After(purpose)
+}
+
+// sameRollback returns the command of the present rollback. It names the inventory, which may have moved since the run,
+// or come from standard input.
+func (a Adviser) sameRollback(scope advice.Scope) advice.Advice {
+	command := scope.ForUser().Complete(advice.Rollback(a.Origin.Undoes))
+	inventories := engine.HostChoice{MoreInventories: a.Typed.MoreInventories}.Flags(a.Typed.Inventory)
+	command.Flags = advice.Join(append(inventories, command.Flags.List()...)...)
+	command.Limit = a.Origin.Invocation.Limit
+	return command
 }
 
 // advisedSettings returns the settings with which a playbook is advised: those of the cluster's procedures, and those of
