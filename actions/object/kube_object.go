@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +22,7 @@ import (
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // KubeObject creates, changes, deletes or reads an object of the cluster.
@@ -106,7 +106,7 @@ var (
 )
 
 // secretKey matches a key in the data of a Secret.
-var secretKey = regexp.MustCompile(`^[-._a-zA-Z0-9]+$`)
+var secretKey = lazy.Regexp(`^[-._a-zA-Z0-9]+$`)
 
 // deletesMore are kinds whose deletion also deletes other objects or data, which cannot be
 // restored.
@@ -132,7 +132,7 @@ func (a *KubeObject) Validate() error {
 		return errors.New("files: cannot be combined with data in the manifest; use stringData for other values")
 	}
 	for key, file := range a.Files {
-		if !secretKey.MatchString(key) {
+		if !secretKey().MatchString(key) {
 			return fmt.Errorf("files: %q is not a key of a Secret: only letters, digits, -, _ and . are allowed", key)
 		}
 		if !path.IsAbs(file) {

@@ -8,7 +8,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"certbook/schema"
 	"certbook/schema/display"
 	"certbook/schema/foreign"
+	"certbook/schema/lazy"
 
 	"github.com/hashicorp/go-multierror"
 	"github.com/spf13/cobra"
@@ -114,12 +114,12 @@ func documentsIn(name string, isDocument func(data []byte) bool) (files, others 
 }
 
 var (
-	versionKey = regexp.MustCompile(`(?m)^version:[ \t]+1\b`)
-	usualKey   = regexp.MustCompile(`(?m)^(plays|steps|insert|hosts|vars|clusters):`)
+	versionKey = lazy.Regexp(`(?m)^version:[ \t]+1\b`)
+	usualKey   = lazy.Regexp(`(?m)^(plays|steps|insert|hosts|vars|clusters):`)
 )
 
 // ours reports whether a YAML file is a document of Certbook, even if it contains errors.
-func ours(data []byte) bool { return versionKey.Match(data) && usualKey.Match(data) }
+func ours(data []byte) bool { return versionKey().Match(data) && usualKey().Match(data) }
 
 // formatFile formats a file, unless check is set, and reports whether it was not formatted. The
 // file keeps its mode; if its name is a link, the file that it leads to is replaced.

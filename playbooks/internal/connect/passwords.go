@@ -3,12 +3,12 @@ package connect
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"certbook/engine/host"
 	"certbook/engine/host/openssh"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // needsSecrets reports whether the run may send secrets to a host: its own, or those of another
@@ -96,12 +96,12 @@ func (d *Dialer) tryPassword(ctx context.Context, host, use, password string, er
 
 // asksPassword matches prompts for the login password. Others ask for a one-time code or a new
 // password.
-var asksPassword = regexp.MustCompile(`^(?i:password(?: for [^ :]+)?|[^ :]+'s password): *$`)
+var asksPassword = lazy.Regexp(`^(?i:password(?: for [^ :]+)?|[^ :]+'s password): *$`)
 
 // answer answers a prompt of a host's SSH server, or of a jump host's.
 func (d *Dialer) answer(ctx context.Context, q host.Question) (string, error) {
 	switch {
-	case q.Echo || !asksPassword.MatchString(strings.TrimSpace(q.Text)):
+	case q.Echo || !asksPassword().MatchString(strings.TrimSpace(q.Text)):
 		return d.Prompter.Code(ctx, fmt.Sprintf("%s@%s: %s", q.User, q.Address, strings.TrimRight(q.Text, ": \n")), host.ErrNobodyToAsk)
 	case q.Jump:
 		return d.Prompter.Password(ctx, fmt.Sprintf("password for %s@%s", q.User, q.Address), host.ErrNobodyToAsk)

@@ -5,7 +5,6 @@ package etcdctl
 import (
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,11 +12,12 @@ import (
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/lazy"
 )
 
 // plainWord matches words without special characters for a shell, except the brackets of an
 // IPv6 address, which must be quoted.
-var plainWord = regexp.MustCompile(`^[\w./:=,@%+\[\]-]+$`)
+var plainWord = lazy.Regexp(`^[\w./:=,@%+\[\]-]+$`)
 
 // Line returns the command with which a person runs etcdctl on the host of a member.
 func Line(m kube.Manifest, words ...string) string {
@@ -26,7 +26,7 @@ func Line(m kube.Manifest, words ...string) string {
 	if m.Unit == "" {
 		argv = append([]string{"kubectl", "--kubeconfig", kubeapi.AdminConf, "-n", "kube-system", "exec", "etcd-" + m.Args.Value("name"), "--"}, argv...)
 	}
-	if slices.ContainsFunc(argv, func(word string) bool { return !plainWord.MatchString(word) }) { // a malicious manifest could make users run something else
+	if slices.ContainsFunc(argv, func(word string) bool { return !plainWord().MatchString(word) }) { // a malicious manifest could make users run something else
 		return "ETCDCTL_API=3 etcdctl " + strings.Join(words, " ")
 	}
 	return strings.ReplaceAll(engine.Command{Argv: argv}.Line(), "'", `"`) // the command is in single quotes
