@@ -16,7 +16,7 @@ import (
 // missing, damaged, of another version, or open to other users, it is made again from the logs.
 const (
 	indexName    = ".index"
-	indexVersion = "4" // change it with the fields of a Run
+	indexVersion = "5" // change it with the fields of a Run
 )
 
 // indexed is a run in the index.
@@ -46,7 +46,7 @@ func (d Dir) Runs() (Runs, []error) {
 		stamp := system.Stamp(file) // first, so that a change while the log is read is noticed next time
 		entry := old[runOf(file)]
 		if stamp == "" || entry.Stamp != stamp {
-			r, err := read(file)
+			r, err := readLogged(file)
 			if err != nil {
 				errs = append(errs, err)
 				continue
@@ -60,6 +60,9 @@ func (d Dir) Runs() (Runs, []error) {
 	}
 	if grown || len(index) != len(old) {
 		_ = d.writeIndex(index) // without it, the next call only takes longer
+	}
+	for _, r := range list { // This comes last, because the index must have no passwords.
+		r.restoreVariables()
 	}
 	return list, errs
 }

@@ -37,12 +37,15 @@ func (d Dir) KeepVariables(e engine.Event, given *engine.Invocation) error {
 // restoreVariables gives a run the values that [Dir.KeepVariables] has stored. If they cannot be read or trusted, it
 // keeps those of its log, with which a resume is refused.
 func (r *Run) restoreVariables() {
+	logged := r.Origin.Invocation
+	if logged == nil || !slices.ContainsFunc(logged.Set, setflag.IsRedacted) {
+		return
+	}
 	file := filepath.Join(filepath.Dir(r.Log), keptVariablesName)
 	data, err := os.ReadFile(file)
 	isTrusted := err == nil && checkLog(file) == nil
 	var set []string
-	logged := r.Origin.Invocation
-	if !isTrusted || logged == nil || json.Unmarshal(data, &set) != nil {
+	if !isTrusted || json.Unmarshal(data, &set) != nil {
 		return
 	}
 	for i := range min(len(set), len(logged.Set)) {

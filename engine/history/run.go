@@ -66,8 +66,18 @@ func (d Dir) Resumable(run string) bool {
 	return err == nil && r.Resumable()
 }
 
-// read returns the run that a log describes.
+// read returns the run that a log describes, with the whole values of --set.
 func read(file string) (*Run, error) {
+	r, err := readLogged(file)
+	if err != nil {
+		return nil, err
+	}
+	r.restoreVariables()
+	return r, nil
+}
+
+// readLogged returns only what a log itself says about its run.
+func readLogged(file string) (*Run, error) {
 	// This comes first, so that a run that ends while its log is read does not seem to be cut off.
 	running, err := audit.Running(file)
 	if err != nil {
@@ -87,7 +97,6 @@ func read(file string) (*Run, error) {
 	r.addActivity(activity)
 	r.addBasedOn()
 	r.addOwnSteps(report, activity)
-	r.restoreVariables()
 	return r, nil
 }
 
