@@ -16,9 +16,9 @@ func addPasswords(known *secret.Set, args map[string]schema.Value) {
 	}
 }
 
-// Redact returns a text without the secrets of the plan, and without the passwords in its variables and commands.
+// Redact returns a text with REDACTED for the secrets of the plan, and for the passwords in its variables and commands.
 func (p *Plan) Redact(text string) string {
-	text, _ = p.secrets.CleanProse("", text)
+	text, _ = p.secrets.CleanFlag(text)
 	return text
 }
 

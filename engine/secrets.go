@@ -28,7 +28,11 @@ func eventWithout(s *secret.Set, e Event) Event {
 	if quotesUser(e.Action) {
 		clean = prose
 	}
-	e.Origin = originWithout(e.Origin, prose)
+	e.Origin = originWithout(e.Origin, func(_, assignment string) string {
+		assignment, found := s.CleanFlag(assignment)
+		removed += found
+		return assignment
+	})
 	e.Before = s.Hash(e.Path, e.Before) // The hashes come first, because they need the real path.
 	e.After = s.Hash(e.Path, e.After)
 	e.Message = prose("", e.Message)

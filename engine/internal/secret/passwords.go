@@ -72,6 +72,14 @@ func (s *Set) CleanProse(key, text string) (cleaned string, found int) {
 	return text, secrets + hidden + len(others)
 }
 
+// CleanFlag is [Set.CleanProse] for a value of --set. A secret becomes REDACTED too, because a later run refuses that
+// word, but would take *** for the value.
+func (s *Set) CleanFlag(assignment string) (cleaned string, found int) {
+	assignment, secrets := replace(assignment, find(assignment, s.Masks(), depth), "REDACTED")
+	assignment, others := s.CleanProse("", assignment)
+	return assignment, secrets + others
+}
+
 // isPartOfName reports whether a place has a common word that belongs to a longer name or a path.
 func isPartOfName(text string, place span) bool {
 	before := text[max(0, place.from-len(" -p")):place.from]
