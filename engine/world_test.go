@@ -52,7 +52,10 @@ func (m *machine) Path(path string) string { return path }
 
 // Now fails if the host is gone.
 func (m *machine) Now(ctx context.Context) (time.Time, error) {
-	return m.w.clock, held{m}.Check(ctx)
+	m.w.mu.Lock()
+	now := m.w.clock
+	m.w.mu.Unlock()
+	return now, held{m}.Check(ctx)
 }
 
 func (m *machine) Close() error {
