@@ -24,10 +24,6 @@ type Decoder struct {
 	Deferred func(*yaml.Node) (reflect.Type, bool)
 
 	included includedSize // the total of all included files
-
-	// These two are for steps that are written like tasks of Ansible.
-	taskIDs    []string
-	registered map[string]string // by the name after register: the id of the step
 }
 
 // unmarshaler is a type that decodes itself from a node.

@@ -33,13 +33,17 @@ func (d *Decoder) asPlaybook(top Value) Value {
 		top.Node.Content = slices.DeleteFunc(top.Node.Content, func(n *yaml.Node) bool { return n == version.key.Node || n == version.value.Node })
 	}
 	d.Add(top.Pos(), "%s; %s", problem, firstLines).Minor = true
-	book := newMapping(top)
-	version := top.text("1")
-	version.Node.Tag = "!!int"
-	book.put(version, "version")
-	book.put(top.text("mine"), "name")
-	book.Node.Content = append(book.Node.Content, top.text("plays").Node, top.Node)
-	return book
+	node := func(kind yaml.Kind, tag, value string) *yaml.Node {
+		return &yaml.Node{Kind: kind, Tag: tag, Value: value, Line: top.Node.Line, Column: top.Node.Column}
+	}
+	text := func(value string) *yaml.Node { return node(yaml.ScalarNode, "!!str", value) }
+	book := node(yaml.MappingNode, "!!map", "")
+	book.Content = []*yaml.Node{
+		text("version"), node(yaml.ScalarNode, "!!int", "1"),
+		text("name"), text("mine"),
+		text("plays"), top.Node,
+	}
+	return Value{book, top.Source}
 }
 
 // renameTasks reports the key tasks of each play, and reads it as steps.
@@ -56,8 +60,10 @@ func (d *Decoder) renameTasks(top Value) {
 // decodeStep decodes an item of a list of steps. Its mistakes are minor if enough of it is left to compile it.
 func (d *Decoder) decodeStep(item Value) Step {
 	before := d.Len()
-	item = d.asStep(item)
 	var step Step
+	if d.refuseTask(item) {
+		return step
+	}
 	d.Decode(item, &step)
 	if timeout, isSet := item.lookup("timeout"); isSet && !timeout.IsNull() {
 		step.TimeoutPos = timeout.Pos()

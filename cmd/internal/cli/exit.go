@@ -115,7 +115,8 @@ func wrapProse(text string, width int) string {
 				continue
 			}
 		}
-		if display.Width(line) > width {
+		isExample := strings.HasPrefix(line, "    ") // People copy it, and a line break would change its YAML.
+		if display.Width(line) > width && !isExample {
 			indent := len(line) - len(strings.TrimLeft(line, " "))
 			lines[i] = line[:indent] + display.Wrap(line[indent:], width, indent)
 		}
