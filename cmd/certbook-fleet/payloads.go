@@ -62,6 +62,12 @@ type state struct {
 	Digest string   `json:"digest"`        // of the document
 	Set    []string `json:"set,omitempty"` // as in the order
 
+	// RedactedSet has the values of Set in which a site has found a password, as they may be shown.
+	RedactedSet []string `json:"redacted_set,omitempty"`
+
+	// Warnings says by cluster how many warnings the last of its tasks with any has had.
+	Warnings map[string]int `json:"warnings,omitempty"`
+
 	// Outlines says by cluster what its plan would change, for those who approve it.
 	Outlines map[string]string `json:"outlines,omitempty"`
 

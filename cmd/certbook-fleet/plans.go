@@ -15,11 +15,14 @@ const maxOutline = 2000
 type taskResult struct {
 	fleet.Result
 	Outline string `json:"outline,omitempty"` // as in [fleet.Report]; only if somebody has to approve the plan
+
+	Warnings    int      `json:"warnings,omitempty"`     // Their texts stay at the site.
+	RedactedSet []string `json:"redacted_set,omitempty"` // as in [fleet.Report]
 }
 
 // resultOf returns the part of a report that may leave the site.
 func resultOf(report fleet.Report, wave fleet.Wave) taskResult {
-	result := taskResult{Result: report.Result}
+	result := taskResult{Result: report.Result, Warnings: len(report.Warnings), RedactedSet: report.RedactedSet}
 	if wave.Approval {
 		result.Outline = display.Short(report.Outline, maxOutline)
 	}

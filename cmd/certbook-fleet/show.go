@@ -21,6 +21,7 @@ func (s session) document(now state, phase fleet.Phase) *view.FleetDocument {
 			doc.Clusters = append(doc.Clusters, now.row(m))
 		}
 	}
+	doc.Lacks = now.warnings()
 	doc.ShowOutlook(now.Outlook(doc.Time))
 	if r.Approve != "" {
 		doc.ApproveCommand = s.command("approve", r.Approve, "--plans", now.PlansID(r.Approve))

@@ -163,6 +163,9 @@ func (s *site) task(ctx context.Context, a assignment) (taskResult, error) {
 	case err != nil:
 		return refuse(cannotStart, err)
 	}
+	for _, warning := range report.Warnings {
+		log.Warn("warning", "text", warning)
+	}
 	if report.Reason != "" {
 		log = log.With("reason", report.Reason, "next", report.Next)
 	}

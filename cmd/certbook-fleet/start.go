@@ -125,6 +125,9 @@ func begin(ctx context.Context, c client.Client, f *fleet.Fleet, o order, anew b
 	if continued {
 		s.Outlines = last.Outlines
 	}
+	if slices.Equal(last.Set, o.Set) { // The sites may not answer this time.
+		s.RedactedSet = last.RedactedSet
+	}
 	if unknown := s.Dismissals[fleet.AllSites]; unknown != nil {
 		var names []string
 		for _, m := range s.Members {

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/internal/setflag"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -20,6 +22,9 @@ func checkVariables(set []string) error {
 		}
 		if _, secrets := schema.Scrub(name, text); secrets > 0 {
 			return display.Errorf("--set %s looks like a secret, and Temporal would store it; put it into the secrets of the inventories", name)
+		}
+		if setflag.IsRedacted(flag) {
+			return display.Errorf("--set %s has REDACTED instead of a secret; put the real value there", name)
 		}
 		if strings.Contains(fmt.Sprint(values[name].Plain()), "${") {
 			return display.Errorf("--set %s has an expression, which a rollout cannot give to the sites; write the value itself", name)
@@ -49,12 +54,22 @@ func (s *site) acceptVariables(set []string) error {
 	return checkVariables(set)
 }
 
-// startFlags returns the flags of the command start that lead to the same playbook and variables.
+// keepRedacted stores how a site shows the values of --set. Only its documents can tell that a value such as
+// login=ops:hunter2 has a password.
+func (s *state) keepRedacted(shown []string) {
+	s.RedactedSet = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.RedactedSet, shown))))
+}
+
+// startFlags returns the flags of the command start that lead to the same playbook and variables, without passwords.
 func (s state) startFlags() (flags []string) {
 	if s.Playbook != defaultPlaybook {
 		flags = append(flags, "--playbook", s.Playbook)
 	}
-	for _, variable := range s.Set {
+	for _, variable := range advice.Redacted(s.Set) {
+		name, _, _ := strings.Cut(variable, "=")
+		if i := slices.IndexFunc(s.RedactedSet, func(shown string) bool { return strings.HasPrefix(shown, name+"=") }); i >= 0 {
+			variable = s.RedactedSet[i]
+		}
 		flags = append(flags, "--set", variable)
 	}
 	return flags

@@ -134,6 +134,8 @@ func (d *driver) deliver(ctx workflow.Context, t fleet.Task) fleet.Result {
 		if err == nil {
 			delete(d.Sites, t.Site)
 			d.keepOutline(t.Cluster, result)
+			d.keepWarnings(t.Cluster, result)
+			d.keepRedacted(result.RedactedSet)
 			if result.Outcome == fleet.Changed {
 				d.NewChanges++
 			}

@@ -3,11 +3,13 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/work"
 	"certbook/engine/report/live"
 	"certbook/playbooks/launch"
+	"certbook/schema/advice"
 
 	"github.com/spf13/cobra"
 )
@@ -39,6 +41,8 @@ func fleetTaskCommand(std streams) *cobra.Command {
 				}.WithoutLacked(ctx, request.Playbook, request.Optional).Do(ctx, request.Task)
 				return nil, nil
 			})
+			isUnchanged := func(shown string) bool { return slices.Contains(docs.Set, shown) }
+			out.RedactedSet = slices.DeleteFunc(advice.Redacted(docs.Set), isUnchanged)
 			return printJSON(std, out)
 		},
 	}

@@ -132,4 +132,7 @@ type Report struct {
 	Outline string   `json:"outline,omitempty"` // what a run would change, in words that may leave the site
 
 	Warnings []string `json:"warnings,omitempty"` // of a run, each with its hosts
+
+	// RedactedSet has those values of --set in which the task has found a password, as they may be shown.
+	RedactedSet []string `json:"redacted_set,omitempty"`
 }
