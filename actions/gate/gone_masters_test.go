@@ -88,7 +88,8 @@ func TestOnlyADisturbedClusterGetsTheLongWait(t *testing.T) {
 }
 
 func TestMasterWhoseNodeWasDeleted(t *testing.T) {
-	const restores = `.*taint --overwrite node m1 node-role.kubernetes.io/control-plane:NoSchedule && .* label `
+	const restores = `.*taint --overwrite node m1 node-role.kubernetes.io/control-plane:NoSchedule && ` +
+		`.* label .* node.kubernetes.io/exclude-from-external-load-balancers= && .* annotate .*/cri-socket=unix:///`
 	for object, want := range map[string]string{
 		``: "^the Node m1 was deleted; a restart" + restores,
 		`{"metadata":{"labels":{"kubernetes.io/os":"linux"}}}`:                 "^the Node m1 lacks the role" + restores,

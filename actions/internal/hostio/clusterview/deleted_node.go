@@ -1,9 +1,11 @@
 package clusterview
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/kube"
@@ -21,6 +23,14 @@ const (
 	masterRole       = "node-role.kubernetes.io/master"
 )
 
+const (
+	// Up to 1.33, kubeadm upgrade fails on a Node without this annotation. Later versions do not need it.
+	criSocketAnnotation = "kubeadm.alpha.kubernetes.io/cri-socket"
+	dockershimSocket    = "/var/run/dockershim.sock"
+
+	noLoadBalancerLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
+)
+
 // nodeObject has the parts of a Node that kubeadm sets.
 type nodeObject struct {
 	Metadata struct{ Labels, Annotations map[string]*string }
@@ -34,7 +44,7 @@ func (n nodeObject) isMarked() bool {
 	has := func(key string) bool {
 		return n.Metadata.Labels[key] != nil || n.Metadata.Annotations[key] != nil || slices.Contains(n.Spec.Taints, taint{key})
 	}
-	return slices.ContainsFunc([]string{controlPlaneRole, masterRole, "kubeadm.alpha.kubernetes.io/cri-socket"}, has)
+	return slices.ContainsFunc([]string{controlPlaneRole, masterRole, criSocketAnnotation}, has)
 }
 
 // AskForDeletedNode is [DeletedNode] with a request of its own. It returns nothing if there is no answer.
@@ -67,15 +77,19 @@ func DeletedNode(l kube.Layout, name string, response []byte) []string {
 	return nil
 }
 
-// markCommand returns the command that gives a Node the role and the taint of a master.
+// markCommand returns the command that gives a Node the taint, the labels and the annotation that kubeadm gives a master.
 func markCommand(l kube.Layout, name string) string {
 	role := controlPlaneRole
 	if version, err := l.Version(); err == nil && !version.Has(kube.ControlPlaneTaint) {
 		role = masterRole
 	}
-	kubectl := func(verb, value string) string {
-		argv := []string{"kubectl", "--kubeconfig", kubeapi.AdminConf, verb, "--overwrite", "node", name, value}
-		return engine.Command{Argv: argv}.Line()
+	kubectl := func(verb string, values ...string) string {
+		argv := []string{"kubectl", "--kubeconfig", kubeapi.AdminConf, verb, "--overwrite", "node", name}
+		return engine.Command{Argv: append(argv, values...)}.Line()
 	}
-	return kubectl("taint", role+":NoSchedule") + " && " + kubectl("label", role+"=")
+	commands := []string{kubectl("taint", role+":NoSchedule"), kubectl("label", role+"=", noLoadBalancerLabel+"=")}
+	if runtime, err := kube.DetectRuntime(l); err == nil {
+		commands = append(commands, kubectl("annotate", criSocketAnnotation+"="+cmp.Or(runtime.Endpoint, dockershimSocket)))
+	}
+	return strings.Join(commands, " && ")
 }
