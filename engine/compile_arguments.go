@@ -90,7 +90,7 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 		}
 	}
 
-	addPasswords(b.plan.secrets, args)
+	addPasswords(b.plan.secrets, "steps."+step.ID, args)
 	decoder := schema.Decoder{Deferred: ev.deferredType}
 	action := step.spec.New(Workspace{})
 	decoder.Arguments(args, pos, argumentsOf(action))
@@ -276,7 +276,7 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 	if firstErr != nil {
 		return nil, firstErr
 	}
-	addPasswords(known, args) // One may come from the output of a step.
+	addPasswords(known, "", args) // One may come from the output of a step.
 	workspace := Workspace{Run: run, Step: s.workspace, On: s.On, secrets: known}
 	if !s.Once {
 		workspace.Host = host

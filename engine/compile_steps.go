@@ -87,6 +87,7 @@ func (b *builder) newPlannedStep(written schema.Step, spec Spec) *PlannedStep {
 			"without the lock, another run could change the cluster at the same time", step.Action)
 	}
 	b.linkToPlace(step)
+	step.secrets = b.plan.secrets
 	step.hasOwnCondition = step.written.When != nil && b.isOwn(step.written.When.Pos)
 	return step
 }
@@ -170,6 +171,9 @@ func (b *builder) newBoundStep(step *PlannedStep, written schema.Step, host Plan
 	if written.When != nil {
 		bound.when = b.compileCondition(*written.When, scope)
 		b.tryCondition(bound.when, host)
+	}
+	if bound.when != nil && step.hasOwnCondition && !bound.when.Static() {
+		bound.whenInParts = divideCondition(*written.When, scope)
 	}
 	if written.Retry != nil && written.Retry.Until != nil {
 		bound.until = b.compileCondition(*written.Retry.Until, b.withOwnResult(scope, written.ID.Value, step.spec))

@@ -175,7 +175,7 @@ func (b *builder) valueID(name string, value any) int {
 	if !known {
 		id = len(b.valueIDs)
 		b.valueIDs[key] = id
-		b.plan.secrets.AddPasswords(name, value) // Each value comes by here once.
+		b.plan.secrets.AddVariable(name, value) // Each value comes by here once.
 	}
 	return id
 }

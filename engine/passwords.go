@@ -5,15 +5,33 @@ import (
 
 	"certbook/engine/internal/secret"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
-// This file finds the passwords that are not among the encrypted secrets; see [secret.Set.AddPasswords].
+// This file finds the passwords that are not among the encrypted secrets; see [secret.Set.AddCommand].
 
 // addPasswords notes the passwords in the commands and addresses of a step.
-func addPasswords(known *secret.Set, args map[string]schema.Value) {
+func addPasswords(known *secret.Set, source string, args map[string]schema.Value) {
 	for _, name := range []string{"argv", "undo", "env", "url"} {
-		known.AddPasswords("", commandLineOf(args[name]))
+		known.AddCommand(source, commandLineOf(args[name]))
 	}
+}
+
+// hiddenVariables returns a warning for each variable whose value a plan hides only because of its name.
+func (rep *Report) hiddenVariables(known *secret.Set) (warnings []string) {
+	for _, host := range rep.Order {
+		for _, step := range rep.Steps[host] {
+			shown := []any{step.Subject, step.Withheld, step.Printed, step.Reason, step.Changes}
+			MapTexts(shown, func(_, text string) string {
+				for _, name := range known.HiddenVariables(text) {
+					warnings = appendNew(warnings, display.Message("the value of %s is shown as REDACTED because of that name; "+
+						"steps get the real value; if it is no password, rename the variable", name))
+				}
+				return text
+			})
+		}
+	}
+	return warnings
 }
 
 // Redact returns a text with REDACTED for the secrets of the plan, and for the passwords in its variables and commands.
@@ -54,7 +72,7 @@ func WithoutPasswords(events []Event) []Event {
 	var known secret.Set
 	for _, e := range events {
 		if quotesUser(e.Action) {
-			known.AddPasswords("", e.Argv)
+			known.AddCommand("", e.Argv)
 		}
 	}
 	var shown []Event

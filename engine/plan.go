@@ -160,6 +160,8 @@ type PlannedStep struct {
 
 	hasOwnCondition bool // The user has written its condition.
 
+	secrets *secret.Set // those of its plan, which complete its logged outputs
+
 	guarding guarded // what it guards, if it is a gate
 	isLookup bool    // It changes nothing, and only gates read its result.
 	isSurvey bool    // It also runs on a host that a gate in an earlier play holds back.
@@ -185,6 +187,8 @@ type boundStep struct {
 	until *language.Expression            // nil if the step has none
 	item  any                             // the item of each
 	exprs map[string]*language.Expression // the expressions in the arguments, by their text
+
+	whenInParts conditionPart // only for a condition that the user has written
 
 	// hostValues has those of exprs that read "host" and were evaluated before the run; see builder.canShare.
 	hostValues []evaluatedExpression

@@ -125,7 +125,7 @@ func (s *loggedStep) history(step *PlannedStep, host string, reads outputReads) 
 		WroteFiles: s.wroteFiles,
 		Times:      s.Times,
 	}
-	h.OutputMissing, h.FinallyNeedsOutput = reads.missing(step, s.outputs)
+	h.OutputMissing, h.FinallyNeedsOutput = reads.missing(step, step.secrets.JoinOutputs(s.outputs))
 	for _, change := range s.intent {
 		h.Targets = append(h.Targets, resume.Target{Subject: change.Subject, Path: change.Path})
 	}
@@ -155,7 +155,7 @@ func (s *loggedStep) result(step *PlannedStep) *stepResult {
 		postponed: s.postponed,
 	}
 	if s.status.hasSucceeded() && step.spec.Outputs != nil {
-		out.outputs = s.outputs // Outputs that the log lacks stay unknown; they must not look like zero values.
+		out.outputs = step.secrets.JoinOutputs(s.outputs) // Outputs that the log lacks stay unknown; they must not look like zero values.
 	}
 	return out
 }

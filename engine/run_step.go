@@ -137,7 +137,9 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 	}
 	source := s.source()
 	if pendingStep := source.dependsOnPending(when); pendingStep != "" {
-		if err := s.refusalOfArguments(ctx); err != nil {
+		if !source.mayBe(true, s.bound().whenInParts) {
+			s.skipAsUnmet(when)
+		} else if err := s.refusalOfArguments(ctx); err != nil {
 			s.fail(ctx, err, Result{})
 		} else {
 			s.endPending(ctx, pendingStep, display.Message("its condition depends on step %s", pendingStep))
@@ -152,10 +154,16 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 	if err != nil {
 		s.fail(ctx, source.explainExpression(when, err), Result{})
 	} else if !holds {
-		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: source.whySkipped(when)}, Result{})
-		s.h.reports[len(s.h.reports)-1].Unmet = s.step.hasOwnCondition && !source.isAtIdlePlace()
+		s.skipAsUnmet(when)
 	}
 	return holds
+}
+
+// skipAsUnmet ends a step whose condition is false.
+func (s *stepRun) skipAsUnmet(when *language.Expression) {
+	source := s.source()
+	s.end(StatusSkipped, Event{Kind: StepSkipped, Message: source.whySkipped(when)}, Result{})
+	s.h.reports[len(s.h.reports)-1].Unmet = s.step.hasOwnCondition && !source.isAtIdlePlace()
 }
 
 // whySkipped says why the condition of the step is false.

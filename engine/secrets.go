@@ -55,11 +55,10 @@ func eventWithout(s *secret.Set, e Event) Event {
 	e.Phrases = append(e.Phrases, display.Phrases(withCommands(append([]string{e.Error}, e.Warnings...))...)...)
 	// An output with a secret is dropped, not masked, because a resumed run would use the masked value.
 	e.Outputs = maps.Clone(e.Outputs)
-	maps.DeleteFunc(e.Outputs, func(_ string, value any) bool {
-		text, _ := value.(string)
-		hasPassword := quotesUser(e.Action) && prose("", text) != text
-		return hasPassword || s.IsRevealedBy(value)
-	})
+	maps.DeleteFunc(e.Outputs, func(_ string, value any) bool { return s.IsRevealedBy(value) })
+	if quotesUser(e.Action) {
+		e.Outputs = s.SplitOutputs(e.Outputs)
+	}
 	e.Redacted = removed
 	return e
 }
@@ -73,6 +72,9 @@ func (rep *Report) remove(s *secret.Set) {
 	name := func(key, text string) string {
 		text, _ = s.Clean(key, text)
 		return text
+	}
+	if rep.Run.Plan {
+		rep.Warnings = withNew(rep.Warnings, rep.hiddenVariables(s))
 	}
 	if rep.LeftOut != nil {
 		rep.LeftOut.remove(s)

@@ -50,10 +50,31 @@ var (
 	// noPassword matches what stands in the place of a password without being one: a variable of a shell or a playbook,
 	// the rest of a URL, a port with a query, or the tag of an image.
 	noPassword = lazy.Regexp(`^(?:"?\$(?:[{(]|[A-Z_][A-Z_\d]*(?:[\s"'@]|$))|//|\d+[?,]|[\w.-]+@sha256:)`)
-
-	// otherUseOfFlag matches a command up to a -u that is followed by a user and a group, a time or a remote path.
-	otherUseOfFlag = lazy.Regexp(`\b(?:date|rsync|(?:docker|podman|nerdctl) (?:run|exec|create))(?: -\S+(?: \S*[/=]\S*)?)* $`)
 )
+
+// The flags -u and --user are not always followed by a login. These expressions are for [takesLogin].
+var (
+	earlierCommands = lazy.Regexp(`(?s)^.*(?:; |&& |\| |[^\\]\n)`)
+
+	programWithLogin = lazy.Regexp(`(?i)(?:curl|etcdctl)\b|\bctr .*\b(?:pull|push|fetch) `)
+
+	// programWithoutLogin matches a command up to a flag for a Kubernetes user, a user and a group, a time or a remote path.
+	programWithoutLogin = lazy.Regexp(`\b(?:(?:kubectl|certbook)(?: +-{0,2}[\w/.][^\s'"();|&]*)*` +
+		`|(?:date|rsync|(?:docker|podman|nerdctl) (?:run|exec|create))(?: -\S+(?: \S*[/=]\S*)?)*) $`)
+
+	// flagWithName matches a flag with a value such as system:node:m1, 1000:1000 or oidc:jane@example.org.
+	flagWithName = lazy.Regexp(`^'?(?:-\w*[uU]|--user)\W*(?:system:[a-z][a-z\d:.${}-]*|\d+:\d+|[a-z]+(?:[-_.:@/][a-z]+)+)[:,\]'\\]*$`)
+)
+
+// takesLogin reports whether a flag with a value NAME:WORD has a password. The program in the text before it decides.
+// An unknown program may be a script that calls curl, so its value is only shown if that is written like a name.
+func takesLogin(before, flagWithValue string) bool {
+	command := earlierCommands().ReplaceAllString(before, "")
+	if programWithLogin().MatchString(command) {
+		return true
+	}
+	return !programWithoutLogin().MatchString(command) && !flagWithName().MatchString(flagWithValue)
+}
 
 // replaceLogins replaces the password of each login in a URL, in a header or after a flag.
 func replaceLogins(text string, replace func(string) string) string {
@@ -75,7 +96,7 @@ func replaceLogins(text string, replace func(string) string) string {
 
 // passwordAt returns the place of the password of a login that begins at an offset. The place is empty if none does.
 func passwordAt(text string, at int) (from, to int) {
-	const longestLogin, longestCommand = 1000, 200
+	const longestLogin, longestCommand = 1000, 600
 	rest := text[at:min(len(text), at+longestLogin)]
 	var match []int
 	switch {
@@ -88,9 +109,10 @@ func passwordAt(text string, at int) (from, to int) {
 	case rest[0] == '-' && (at == 0 || !inWord[text[at-1]]):
 		line, _, _ := strings.Cut(rest, "\n")
 		match = loginAfterFlag().FindStringSubmatchIndex(line)
-		if match != nil && otherUseOfFlag().MatchString(text[max(0, at-longestCommand):at]) {
-			return 0, 0
-		}
+	}
+	isFlag := rest[0] == '-' || rest[0] == '\''
+	if match != nil && isFlag && !takesLogin(text[max(0, at-longestCommand):at], rest[:match[1]]) {
+		return 0, 0
 	}
 	for group := 2; group < len(match); group += 2 {
 		if match[group] >= 0 {

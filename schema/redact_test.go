@@ -30,6 +30,12 @@ func TestRedactHidesThePasswordOfALogin(t *testing.T) {
 		`argv: [curl, -u, "ops:<hunter2>", lb]`,
 		"curl -H 'Authorization: Token <hunter2>' lb",
 		`curl -H "proxy-authorization:Basic <b3BzOjE=>" lb`,
+		"kubectl -n kube-system exec etcd-m1 -- etcdctl --user root:<changeme> get /",
+		"kubectl exec lb -- lbctl --user ops:<Plum7>",
+		"kubectl get nodes; lbctl -u ops:<Plum7>",
+		"/usr/bin/curl -o kubectl \\\n  -u system:<manager> lb",
+		"ctr -n k8s.io images pull -u ops:<changeme> app",
+		"crictl pull --creds ops:<changeme> app",
 		"docker exec etcd etcdctl --user root:<hunter2> get /",
 	} {
 		before, rest, _ := strings.Cut(marked, "<")
@@ -48,6 +54,9 @@ func TestRedactLeavesWhatOnlyResemblesALogin(t *testing.T) {
 	for _, text := range []string{
 		"date -u +%H:%M", "docker run --rm -u 1000:1000 app", "rsync -au m1:/etc/a .", "journalctl -u kubelet: exit status 1",
 		"https://lb:8443/users/kim@example.org", "https://lb:8443?to=a@b", "https://[::1]:6443/a@b", "ssh://ops@m1:22",
+		"kubectl config set-context a --user=system:kube-scheduler", "kubectl create rolebinding a --user oidc:Jane2",
+		"curl lb && kubectl get nodes --user=oidc:jane", "grant.sh --user system:node:m1", "sh -c 'grant.sh --user=oidc:jane@example.org'",
+		`argv: [kubectl, "--user=system:kube-scheduler"]`, "docker run --name a -u 1000:1000 app", "chpst -u app:app run",
 		"authorization: mode Webhook", `curl -H "Authorization: Token $TOKEN"`,
 		"docker://etcd:3.5@sha256:0a", "probe -u https://lb", `curl -u "ops:$PASSWORD" lb`, "curl -u ops:${vars.x}", "set -eu\na:b",
 	} {

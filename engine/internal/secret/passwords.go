@@ -1,6 +1,7 @@
 package secret
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -24,60 +25,107 @@ var (
 	endsInFlag   = lazy.Regexp(`[ ']-[a-zA-Z]$`) // An example is mysql -pPASSWORD.
 )
 
-// AddPasswords adds what [schema.Redact] hides in a value. name is that of its variable or its key, or "".
-func (s *Set) AddPasswords(name string, value any) {
+const redacted = "REDACTED"
+
+// password is a hidden value with one of the places where it was found.
+type password struct {
+	text string
+
+	// source is the variable or the step that has the value before the run begins, such as vars.lb.password or
+	// steps.login. It is "" for a value that only the run has found.
+	source string
+
+	isWholeValue bool // It is not just a part of its source, as the password of a URL is.
+}
+
+// AddVariable adds what [schema.Redact] hides in the value of a variable.
+func (s *Set) AddVariable(name string, value any) { s.addPasswordsIn("vars."+name, name, value) }
+
+// AddCommand adds what [schema.Redact] hides in a command line or an address. For source, see [password].
+func (s *Set) AddCommand(source, line string) { s.addPasswordsIn(source, "", line) }
+
+func (s *Set) addPasswordsIn(source, key string, value any) {
 	switch v := value.(type) {
 	case map[string]any:
-		for key, item := range v {
-			s.AddPasswords(key, item)
+		for _, inner := range slices.Sorted(maps.Keys(v)) {
+			s.addPasswordsIn(source+"."+inner, inner, v[inner])
 		}
 	case []any:
 		for _, item := range v {
-			s.AddPasswords(name, item)
+			s.addPasswordsIn(source, key, item)
 		}
 	default:
 		text := strings.Join(textsOf(v), "")
-		_, hidden := schema.Redact(name, text)
-		for _, password := range hidden {
-			password = strings.Trim(strings.ReplaceAll(password, `'\''`, "'"), "\"'\n")
-			mayBeProse := commonWord().MatchString(password) && strings.Contains(text, ": "+password) // An example is "token: expired".
+		_, hidden := schema.Redact(key, text)
+		for _, word := range hidden {
+			isWholeValue := word == text
+			word = strings.Trim(strings.ReplaceAll(word, `'\''`, "'"), "\"'\n")
+			mayBeProse := commonWord().MatchString(word) && strings.Contains(text, ": "+word) // An example is "token: expired".
 			if !mayBeProse {
-				s.addPassword(password)
+				s.addPassword(password{text: word, source: source, isWholeValue: isWholeValue})
 			}
 		}
 	}
 }
 
-func (s *Set) addPassword(password string) {
+func (s *Set) addPassword(p password) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isDistinct := utf8.RuneCountInString(password) >= schema.MinSecret && !placeholder().MatchString(password)
-	if isDistinct && !slices.Contains(s.passwords, password) {
-		s.passwords = append(s.passwords, password)
+	isDistinct := utf8.RuneCountInString(p.text) >= schema.MinSecret && !placeholder().MatchString(p.text)
+	if isDistinct && !slices.Contains(s.passwords, p) {
+		s.passwords = append(s.passwords, p)
 	}
+}
+
+func (s *Set) allPasswords() []password {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.passwords
+}
+
+// placesOf returns where a text has some passwords.
+func placesOf(text string, passwords ...password) []span {
+	if len(passwords) == 0 {
+		return nil
+	}
+	var words []string
+	for _, p := range passwords {
+		words = append(words, p.text)
+	}
+	return slices.DeleteFunc(find(text, words, depth), func(place span) bool { return isPartOfName(text, place) })
 }
 
 // CleanProse is [Set.Clean] for a text that only people read. It also hides the passwords.
 func (s *Set) CleanProse(key, text string) (cleaned string, found int) {
-	s.mu.RLock()
-	passwords := s.passwords
-	s.mu.RUnlock()
-	if len(passwords) == 0 || text == "" {
-		return s.Clean(key, text)
+	if text == "" { // Most fields of an event are empty.
+		return "", 0
 	}
 	text, secrets := s.Mask(text)
-	places := slices.DeleteFunc(find(text, passwords, depth), func(place span) bool { return isPartOfName(text, place) })
-	text, hidden := replace(text, places, "REDACTED")
+	text, passwords := replace(text, placesOf(text, s.allPasswords()...), redacted)
 	text, others := schema.Redact(key, text)
-	return text, secrets + hidden + len(others)
+	return text, secrets + passwords + len(others)
 }
 
 // CleanFlag is [Set.CleanProse] for a value of --set. A secret becomes REDACTED too, because a later run refuses that
 // word, but would take *** for the value.
 func (s *Set) CleanFlag(assignment string) (cleaned string, found int) {
-	assignment, secrets := replace(assignment, find(assignment, s.Masks(), depth), "REDACTED")
-	assignment, others := s.CleanProse("", assignment)
-	return assignment, secrets + others
+	places := append(find(assignment, s.Masks(), depth), placesOf(assignment, s.allPasswords()...)...)
+	assignment, known := replace(assignment, places, redacted)
+	assignment, others := schema.Redact("", assignment)
+	return assignment, known + len(others)
+}
+
+// HiddenVariables returns the variables whose values [Set.CleanProse] hides in a text only because of their names.
+func (s *Set) HiddenVariables(text string) (names []string) {
+	for _, p := range s.allPasswords() {
+		if !p.isWholeValue || !strings.Contains(text, p.text) {
+			continue
+		}
+		if rest, _ := s.Clean("", text); len(placesOf(rest, p)) > 0 {
+			names = append(names, strings.TrimPrefix(p.source, "vars."))
+		}
+	}
+	return names
 }
 
 // isPartOfName reports whether a place has a common word that belongs to a longer name or a path.

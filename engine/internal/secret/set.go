@@ -23,7 +23,7 @@ type Set struct {
 	forms  []string // the texts that give them away; see formsOf
 	files  sync.Map // has the paths of the files whose hashes are withheld as keys
 
-	passwords []string // see AddPasswords
+	passwords []password // in the order in which they were found
 }
 
 // Clone returns an independent copy; for nil, one without secrets.
