@@ -136,7 +136,13 @@ func (c unusedCheck) isForOtherPlaybook(name string) bool {
 // advice returns the end of the error about an unused variable.
 func (c unusedCheck) advice(name string) string {
 	firstWord := name[:strings.Index(name, "_")+1] // Whoever writes backup_dir is looking for backup_root.
-	return cmp.Or(schema.Suggest(name, c.declared), schema.Suggest(firstWord, c.declared), "; remove it")
+	playbook := c.Playbook.Source.Name
+	if builtIn, found := strings.CutPrefix(playbook, "<"); found {
+		playbook = strings.TrimSuffix(builtIn, ".yaml>")
+	}
+	list := Command{Argv: []string{"certbook", "playbooks", playbook, "--vars"}}
+	return cmp.Or(schema.Suggest(name, c.declared), schema.Suggest(firstWord, c.declared),
+		"; remove it, or find the right name with '"+list.Line()+"'")
 }
 
 // warnIfFormer reports whether an earlier release had the variable. Setting it is then only worth a warning.

@@ -61,7 +61,7 @@ plays:
   vars: {spam: ¦1m, zzz: ¦1, ring: ¦"${vars.round}", round: "${vars.ring}", bad: "${vars.¦nope}"}
   steps: [{id: a, action: look, when: vars.span != vars.ring, with: {text: "${vars.bad}"}}]
 - {name: q, hosts: m1, vars: {span: ¦soon}, steps: [{id: b, action: look, with: {before: "${vars.span}", text: "${vars.¦bad}"}}]}
-`, `variable "spam" is not used; did you mean "span"?`, `variable "zzz" is not used; remove it`, "cyclic variables: ring -> round -> ring",
+`, `variable "spam" is not used; did you mean "span"?`, `variable "zzz" is not used; remove it, or find the right name with 'certbook playbooks book.yaml --vars'`, "cyclic variables: ring -> round -> ring",
 		`no variable "nope" (known: bad, own, ring, round, spam, span, zzz)`,
 		`variable "span": not a duration: "soon" (write 90s, 5m, 12h, 30d or 2w)`, `no variable "bad" in this play; it is only for the steps of play "p"`)
 

@@ -179,7 +179,7 @@ func TestMisspelledVariables(t *testing.T) {
 	c := compiler(t, "vars: {renew_before: 30d}\n"+one("  - {id: a, action: look, with: {before: '${vars.renew_before}'}}\n"))
 	c.Overlays = append(c.Overlays, overlay(t, "vars: {renew_befor: 60d, region: x}"))
 	_, err := c.Compile()
-	require.Equal(t, []string{`site.yaml:3:21 variable "renew_befor" is not used; did you mean "renew_before"?`, `site.yaml:3:34 variable "region" is not used; remove it`}, complaints(t, err))
+	require.Equal(t, []string{`site.yaml:3:21 variable "renew_befor" is not used; did you mean "renew_before"?`, `site.yaml:3:34 variable "region" is not used; remove it, or find the right name with 'certbook playbooks book.yaml --vars'`}, complaints(t, err))
 
 	c.Overlays[len(c.Overlays)-1] = overlay(t, "vars: {renew_threshold: 60d}")
 	_, err = c.Compile()

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"certbook/internal/unprefixed"
 )
 
 // Inventory is a YAML document that defines hosts, groups, connections and variables.
@@ -38,7 +40,11 @@ type Inventory struct {
 	taken   map[string]string   // for masters, workers or etcd: the group that stands for it; "" if the user has chosen the hosts
 	opened  *Secrets            // the decrypted secrets; nil if they are not open
 	parents map[string][]string // by name, the groups that list a host or group; see Index
+
+	unprefixedVariables
 }
+
+type unprefixedVariables = unprefixed.Variables
 
 // Host is one machine.
 type Host struct {

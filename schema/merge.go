@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"certbook/internal/unprefixed"
 )
 
 // flat returns a copy of the inventory in which each host has all its settings, variables and
@@ -191,4 +193,5 @@ func (inv *Inventory) addOrigin(part *Inventory) {
 	inv.Files = append(inv.Files, part.Files...)
 	inv.Notes.Append(&part.Notes)
 	inv.Remarks.Append(&part.Remarks)
+	unprefixed.Add(inv, unprefixed.Of(part))
 }

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -280,7 +281,7 @@ func (p *Playbook) reportMissing(kind string, name Text, names []string, optiona
 		hint = fmt.Sprintf(`; that is a hook point, so insert steps there with "at: %s"`, name.Value)
 	}
 	if !optional {
-		d.Add(name.Pos, "%s%s", text, hint)
+		d.Add(name.Pos, "%s%s", text, cmp.Or(hint, " (known: "+strings.Join(names, ", ")+")"))
 		return
 	}
 	p.NotApplied = append(p.NotApplied, &Diagnostic{Pos: name.Pos, Message: clip(text + ", so this optional change was not applied" + hint)})

@@ -235,12 +235,12 @@ insert:
 		{"4:31", `no play "surve" in playbook "renew"; did you mean "survey"?`},
 		{"6:10", `no step "bakcup" in playbook "renew"; did you mean "backup"?`},
 		{"7:11", `no step "agian" in playbook "renew"; did you mean "again"?`},
-		{"8:10", `no step "nothing_like_it" in playbook "renew"`},
+		{"8:10", `no step "nothing_like_it" in playbook "renew" (known: expiry, backup, again, again, bye, bye)`},
 		{"10:14", `no step "expire" in playbook "renew"; did you mean "expiry"?`},
 		{"11:34", `step id "again" is already used (at book.yaml:29:14)`},
 		{"12:35", `play name "survey" is already used (at book.yaml:10:11)`},
 		{"12:68", `step id "bye" is already used (at book.yaml:31:14)`},
-		{"13:15", `no play "backup" in playbook "renew"`},
+		{"13:15", `no play "backup" in playbook "renew" (known: survey, renew, survey)`},
 	}, listed(t, err))
 }
 

@@ -166,6 +166,7 @@ func TestWarnings(t *testing.T) {
 		when + `trim(steps.a.stdout) == "active"`:                                    "",
 		when + `("80" in vars.ports)`:                                                "compares a text with a number",
 		when + `vars.count in vars.ports`:                                            "",
+		when + `vars.release >= "v1.28.4"`:                                           "by the alphabet",
 		when + `vars.release >= "1.9"`:                                               "by the alphabet",
 		when + `host.name == "${vars.first}"`:                                        "write vars.first, without quotes",
 		echo + "each: groups.masters":                                                "write ${groups.masters}",

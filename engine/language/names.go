@@ -397,8 +397,8 @@ func suggest(name string, m types.Map) string {
 	if s := schema.Suggest(name, names); s != "" {
 		return s
 	}
-	isResultOfStep := m["changed"] != nil // Unlike hosts and variables, outputs are in no document of the user.
-	if len(names) > 12 && !isResultOfStep || len(names) == 0 {
+	const mostListed = 60 // This is enough for the steps or variables of a built-in playbook. Hosts may be thousands.
+	if len(names) > mostListed || len(names) == 0 {
 		return ""
 	}
 	return " (known: " + strings.Join(names, ", ") + ")"

@@ -76,11 +76,28 @@ func withText(lines []Line) []Line {
 // otherDocuments returns the user's files that no flag names: the overlays of the inventory, included files and plugins.
 func otherDocuments(documents map[string]string, given *engine.Invocation) []string {
 	named := slices.Concat([]string{given.Playbook, given.Inventory}, given.MoreInventories, given.SiteOverlays, given.Overlays, given.Vars)
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(documents)), func(document string) bool {
-		end := strings.TrimLeft(filepath.Clean(document), "./") // A document has its name as it was typed, and a flag an absolute one.
+	all := slices.Sorted(maps.Keys(documents))
+	return slices.DeleteFunc(slices.Clone(all), func(document string) bool {
 		isBuiltIn := strings.HasPrefix(document, "<")
-		return isBuiltIn || slices.ContainsFunc(named, func(file string) bool { return strings.HasSuffix("/"+file, "/"+end) })
+		return isBuiltIn || slices.ContainsFunc(named, func(file string) bool { return documentAt(file, all) == document })
 	})
+}
+
+// documentAt returns the document that the absolute path of a flag means. A document has its name as it was typed, so
+// that is the one that matches the longest end of the path. If several do, it returns "", and all are listed.
+func documentAt(file string, documents []string) (found string) {
+	longest := 0
+	for _, document := range documents {
+		end := "/" + strings.TrimPrefix(strings.ReplaceAll(filepath.Clean(document), "../", ""), "/")
+		switch {
+		case !strings.HasSuffix("/"+file, end):
+		case len(end) > longest:
+			found, longest = document, len(end)
+		case len(end) == longest:
+			found = ""
+		}
+	}
+	return found
 }
 
 // isGate reports whether the step has asked or decided if the run may go on.

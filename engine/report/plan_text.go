@@ -34,6 +34,10 @@ func (p *planned) summary() string {
 		deeds = append(deeds, p.deed(d)...)
 	}
 	where := p.on(p.hosts)
+	sparesHosts := len(p.hosts) < len(p.rep.Order) || p.rep.LeftOut != nil
+	if sparesHosts && len(p.hosts) > 1 {
+		where += " (" + p.Names(p.hosts, mostHosts) + ")"
+	}
 	if how := p.pace(); how != "" && len(p.hosts) > 1 {
 		where += ", " + p.Text(how)
 	}

@@ -48,7 +48,7 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
 
 	warnings := docs.Warnings(plan)
 	if !m.unattended { // A timer prints nothing unless something is wrong.
-		warnings = append(warnings, docs.OverriddenVariables()...)
+		warnings = slices.Concat(warnings, docs.OverriddenVariables(), docs.UnprefixedVariables(plan))
 	}
 	if !m.unattended || !m.dryRun {
 		warnings = append(warnings, plan.GateWarnings()...)

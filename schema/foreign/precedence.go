@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"certbook/internal/unprefixed"
 )
 
 // layers says which files the variables of a host come from.
@@ -27,7 +29,7 @@ type membership struct {
 
 // isSetting reports whether a variable can matter without another one referring to it.
 func isSetting(name string) bool {
-	return strings.HasPrefix(strings.ToLower(name), "ansible_") || strings.HasPrefix(name, "certbook_") || lacksPrefix(name)
+	return strings.HasPrefix(strings.ToLower(name), "ansible_") || strings.HasPrefix(name, "certbook_")
 }
 
 // lacksPrefix reports whether a name is that of a variable of Certbook, and is unlikely to mean anything else.
@@ -47,7 +49,23 @@ func (a *ansible) settingsOf(m *machine, with layers) *settings {
 	for _, dir := range a.varDirs(with) {
 		a.copyVars(s.vars, a.varsFor(dir, "host_vars", m.name))
 	}
+	a.noteUnprefixed(s.vars)
 	return s
+}
+
+// noteUnprefixed remembers those variables of a host or of its groups that Certbook does not read.
+func (a *ansible) noteUnprefixed(all vars) {
+	known, places := unprefixed.Of(a.inv), map[string]string{}
+	for name, v := range all {
+		switch {
+		case known[name] != "", isSetting(name), all["certbook_"+name].Node != nil:
+		case lacksPrefix(name):
+			a.note(&a.inv.Notes, v.Pos(), "%s is not used; to set that variable of Certbook, write certbook_%s", name, name)
+		default:
+			places[name] = v.Pos().String()
+		}
+	}
+	unprefixed.Add(a.inv, places)
 }
 
 func (a *ansible) inherit(m *machine, with layers) inheritance {
@@ -76,6 +94,7 @@ func (a *ansible) inherit(m *machine, with layers) inheritance {
 			out.settings[name] = v
 		}
 	}
+	a.noteUnprefixed(out.all)
 	if a.remembered += len(out.all); a.remembered < maxRemembered {
 		a.inheritances[key] = out
 	}

@@ -106,8 +106,6 @@ func (s *settings) unsupported() {
 		case !isSetting(name) && s.project.defaults[name] != v:
 		case name != strings.ToLower(name) && !strings.HasPrefix(name, "certbook_"):
 			s.note(&s.inv.Notes, v.Pos(), "%s is not used, nor would Ansible use it; write it in lower case", name)
-		case lacksPrefix(name) && s.vars["certbook_"+name].Node == nil:
-			s.note(&s.inv.Notes, v.Pos(), "%s is not used; to set that variable of Certbook, write certbook_%s", name, name)
 		case unusedLogin().MatchString(name):
 			s.note(&s.inv.Notes, v.Pos(), "%s is not used; docs/ssh.md says how Certbook logs in", name)
 		case aboutConnection().MatchString(name) && !usedSetting().MatchString(name) && !password().MatchString(name):

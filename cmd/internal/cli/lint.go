@@ -37,8 +37,9 @@ In a directory it checks all of Certbook's YAML files. Playbooks and overlays
 are checked with the inventories beside them, unless you give one with -i.
 
 Without PLAYBOOK it checks renew if there are overlays; otherwise every built-in
-playbook whose groups are in the inventory. With renew, it also checks your
-hooks against the other playbooks, and warns about those that do not work there.
+playbook whose groups are in the inventory, and that has the variables of --set.
+With renew, it also checks your hooks against the other playbooks, and warns
+about those that do not work there.
 
 It also names the variables and changes of overlays that have no effect: on the
 playbooks that you name, or else on any of those that it checks.
@@ -66,7 +67,7 @@ func lintAll(ctx context.Context, std streams, docs documents, args []string) er
 	cluster := docs.examined(std)
 	checksAll := len(args) == 0 && len(docs.Overlays) == 0
 	if checksAll {
-		args = playbooksFor(ctx, std, cluster)
+		args = withVariables(playbooksFor(ctx, std, cluster), docs.Set)
 	} else if len(args) == 0 { // an overlay is for one playbook, usually this one
 		args = []string{"renew"}
 	}
@@ -181,6 +182,23 @@ func playbooksFor(ctx context.Context, std streams, cluster *launch.Cluster) []s
 		reportUnsupported(std, inventory, unsupported)
 		fmt.Fprintf(std.err, "not checked, because they would work on these hosts: %s; to check or run them, add %s\n",
 			strings.Join(skipped, ", "), advice.Without(unsupported))
+	}
+	return names
+}
+
+// withVariables returns those of some shipped playbooks that declare all variables of --set. If none does, it returns
+// renew, because the variables may be those of its hooks.
+func withVariables(names, set []string) []string {
+	for _, assignment := range set {
+		variable, _, _ := strings.Cut(assignment, "=")
+		names = slices.DeleteFunc(names, func(name string) bool {
+			book, _ := launch.ReadPlaybook(name) // Shipped playbooks are valid.
+			_, isDeclared := book.Vars[variable]
+			return !isDeclared
+		})
+		if len(names) == 0 {
+			return []string{"renew"}
+		}
 	}
 	return names
 }

@@ -54,7 +54,7 @@ attention.`,
 	outputFlag(cmd.Flags(), &opt.output, planFormats)
 	cmd.Flag("output").Usage += "; see 'certbook report'"
 	cmd.Flags().BoolVar(&opt.diff, "diff", false, "also show how files and kubeconfigs would change, without their secrets")
-	cmd.Flags().StringVar(&opt.out, "out", "", "save the plan in `file`, for 'certbook run FILE'; it holds no secrets")
+	cmd.Flags().StringVar(&opt.out, "out", "", "save the plan in `file`, for 'certbook run FILE'; it has your commands, so read it before you share it")
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with code 3 if something would change or needs attention")
 	cmd.Flags().BoolVar(&opt.queries, "run-queries", false, "also run the read-only programs of playbooks and overlays, as root if the login user can")
 	opt.runDirFlag(cmd.Flags())

@@ -16,7 +16,7 @@ import (
 var (
 	commandOutput = lazy.Regexp(`^(?:.*\bsteps\.(\w+)\.)?(?:stdout|stderr)$`)
 	exitStatus    = lazy.Regexp(`^(steps\.\w+\.)?rc$`)
-	numberAsText  = lazy.Regexp(`^[1-9]\d*(\.\d+)*$`)
+	numberAsText  = lazy.Regexp(`^(?:[1-9]\d*(?:\.\d+)*|v\d+(?:\.\d+)*|v?\d+\.\d+\.\d+(?:[-+][\w.+-]+)?)$`)
 	placeholder   = lazy.Regexp(`^(?:\$\{|\{\{) *([a-z][\w.]*) *\}\}?$`)
 
 	// withoutNewline matches the commands that are known to print no newline at their end.

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 
+	"certbook/engine"
+	"certbook/internal/unprefixed"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -48,5 +50,18 @@ func (l *Loaded) OverriddenVariables() (warnings []string) {
 			"remove it there, or use --set, which overrides both", given[o.name].Pos(), o.name, display.Names(names, mostHosts), o.at))
 	}
 	slices.Sort(warnings)
+	return warnings
+}
+
+// UnprefixedVariables warns of each variable that a plan reads, and that an Ansible inventory sets without the prefix.
+func (l *Loaded) UnprefixedVariables(plan *engine.Plan) (warnings []string) {
+	places := unprefixed.Of(l.Inventory)
+	for _, name := range slices.Sorted(maps.Keys(places)) {
+		hasVariable := func(host string) bool { _, has := plan.Hosts[host].Vars[name]; return has }
+		isRead := plan.Reads(name) || slices.Contains(controlVariables(l.Playbook), name)
+		if isRead && l.set[name].Node == nil && slices.ContainsFunc(plan.HostNames(), hasVariable) {
+			warnings = append(warnings, display.Message("%s: %s is not used; to set that variable of Certbook, write certbook_%s", places[name], name, name))
+		}
+	}
 	return warnings
 }
