@@ -95,6 +95,7 @@ func (c Compiler) Compile() (*Plan, error) {
 		b.bindExcludedHosts()
 		b.findGates()
 		b.checkDisabledSteps()
+		b.checkReplacedSteps()
 		b.checkUnusedVariables()
 		b.warnOfMissingPlaces(missing)
 		b.warnOfMisleadingTexts()
@@ -110,6 +111,8 @@ type builder struct {
 	allSteps []schema.Step          // the steps of all its plays
 	placed   map[string]*hooks.Step // by ID: the steps at places, and those that open the places
 	specs    map[string]Spec        // by step ID; a step whose action is unknown is missing
+
+	writtenActions map[schema.Pos]string // see Compiler.originalActions
 
 	plan   *Plan
 	errs   schema.Diagnostics
@@ -165,6 +168,7 @@ func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*hooks.
 			secrets:   &secret.Set{},
 			outputs:   map[string]bool{},
 		},
+		writtenActions:  c.originalActions(),
 		budget:          language.NewBudget(),
 		hostBySignature: map[string]PlannedHost{},
 		runValues:       c.Run.values(),

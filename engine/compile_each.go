@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"unicode/utf8"
@@ -174,19 +175,24 @@ func itemName(item any, index int) string {
 	return name
 }
 
-// resultTypes returns the types of a step's result in expressions. With each, every output is a list.
+// resultTypes returns the types of a step's result in expressions.
 func (b *builder) resultTypes(step schema.Step, spec Spec) types.Map {
 	result, known := b.memo.results[step.ID.Value]
 	if known {
 		return result
 	}
-	if step.Each != nil {
-		result = language.ListTypes(spec.Outputs)
-	} else {
-		result = language.StepTypes(spec.Outputs)
-	}
+	result = typesOfResult(step, spec)
+	maps.Copy(result, b.lostOutputs(step))
 	b.memo.results[step.ID.Value] = result
 	return result
+}
+
+// typesOfResult returns the types of the result that a step has with an action. With each, every output is a list.
+func typesOfResult(step schema.Step, spec Spec) types.Map {
+	if step.Each != nil {
+		return language.ListTypes(spec.Outputs)
+	}
+	return language.StepTypes(spec.Outputs)
 }
 
 // statusPrecedence orders the statuses of items. A step with each has the first one that any of its items has.

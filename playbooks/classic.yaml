@@ -193,7 +193,9 @@ plays:
         name: that the new certificates are valid
         action: assert
         with:
-          that: ${none(steps.result.certificates, .state in ["expired", "not-yet-valid"] && .name in (steps?.renew?.renewed ?? []))}
+          that: >-
+            ${let old = map(steps.expiry.certificates, .sha256);
+            none(steps.result.certificates, .state in ["expired", "not-yet-valid"] && .renewable && .sha256 not in old)}
           message: a certificate renewed by this run is not valid; 'certbook check' shows which one
 
       - place: after_host

@@ -50,6 +50,7 @@ func (c Controller) conclude(rep *engine.Report) {
 		host.Findings = c.withRestraintOnRestarts(name, host, steps.proofs)
 		warnOfAggregatedAPIs(rep.Steps[name])
 		dropWarningsAboutPlannedCopies(rep.Steps[name])
+		noteRenewalsByCommands(rep.Steps[name])
 
 		isExplained := len(engine.Problems(host.Findings)) > 0 || steps.changed || host.Err != nil
 		if unproven := Unproven(steps.proofs.Uses); len(unproven) > 0 && !isExplained {
@@ -110,7 +111,8 @@ func sumUpSteps(steps []*engine.StepReport) (s hostSteps) {
 		}
 		s.changed = s.changed || changesOrWould(step)
 		s.canChange = s.canChange || step.Effect == engine.Changes
-		s.canRenew = s.canRenew || step.Role == engine.RoleRenewsDue
+		isNamedRenewal := step.ID == "renew" // An overlay may have replaced its action by a script.
+		s.canRenew = s.canRenew || step.Role == engine.RoleRenewsDue || isNamedRenewal
 		s.skipsKubeletServer = s.skipsKubeletServer || step.Role == engine.RoleRenewsKubelet
 	}
 	return s

@@ -15,6 +15,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
+	"certbook/internal/contract"
 	"certbook/schema/advice"
 )
 
@@ -198,7 +199,8 @@ func (c *Cluster) addChanges(rep *engine.Report, in *engine.Invocation) {
 		for _, s := range rep.Steps[host] {
 			hasCertificates = hasCertificates || s.Outdated
 			hasOnlyPrepared := c.Run.Postponed && s.Effect != engine.Changes // An example is a lookup for a gate.
-			if s.Status != engine.StatusChanged || hasOnlyPrepared {
+			showsChanges := s.Status == engine.StatusChanged || s.Action == contract.ExpiryAction && len(s.Done) > 0
+			if !showsChanges || hasOnlyPrepared {
 				continue
 			}
 			c.Run.Changed, c.visit.changed = true, union(c.visit.changed, name)

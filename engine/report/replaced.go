@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema/display"
 )
 
@@ -25,10 +26,11 @@ type Replaced struct {
 func ReplacedIn(rep *engine.Report) (list []Replaced) {
 	for _, host := range rep.Order {
 		for _, step := range rep.Steps[host] {
+			isInPlace := step.Status == engine.StatusChanged || step.Action == contract.ExpiryAction
 			for _, c := range step.Done {
 				end, err := time.Parse(time.RFC3339, c.Before["not_after"])
 				serial, hasSerial := new(big.Int).SetString(c.Before["serial"], 16)
-				isReplaced := step.Status == engine.StatusChanged && c.After["sha256"] != c.Before["sha256"]
+				isReplaced := isInPlace && c.After["sha256"] != c.Before["sha256"]
 				if isReplaced && err == nil && hasSerial && slices.Contains(copiedFiles, c.Subject) {
 					list = append(list, Replaced{host, c.Subject, end, "SN=" + serial.String(), "X509SHA256=" + c.Before["sha256"]})
 				}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema/display"
 )
 
@@ -64,6 +65,10 @@ func tallies(rep *engine.Report, s Style) []*tally {
 				if c.Backup != "" {
 					backups.add(host, engine.Change{Subject: c.Backup})
 					backups.changed = true
+					continue
+				}
+				if step.Action == contract.ExpiryAction {
+					count(host, c, tally{label: s.past("renew"), changed: true, object: "certificate"})
 					continue
 				}
 				if step.On != "" {

@@ -35,12 +35,14 @@ steps:
 
   # The run fails only for certificates that it renewed. Anything else that is
   # wrong on this master is reported with a fix, and does not cause a
-  # rollback.
+  # rollback. The fingerprints show what a script has renewed.
   - id: renewed_good
     name: that the new certificates are valid
     action: assert
     with:
       that: >-
         ${let replaced = concat(steps?.renew?.renewed ?? [], steps?.install?.installed ?? []);
-        none(steps.result.certificates, .name in replaced && .state in ["expired", "not-yet-valid"])}
+        let old = map(steps?.expiry?.certificates ?? steps.result.certificates, .sha256);
+        let invalid = filter(steps.result.certificates, .state in ["expired", "not-yet-valid"]);
+        none(invalid, .name in replaced || .renewable && .sha256 not in old)}
       message: a certificate renewed by this run is not valid; 'certbook check' shows which one
