@@ -79,8 +79,9 @@ func LostQuorum(ctx context.Context, p engine.Probe, m kube.Manifest, err error)
 	if q.HasLeader || q.Connected+1 >= all/2+1 {
 		return err
 	}
-	return display.Errorf("%w; etcd has no quorum: this member is connected to %d of the %d others. Start the others and run 'certbook run recover' again. "+
-		"If they no longer exist, restore a snapshot ('etcdutl snapshot restore') or start this member with --force-new-cluster; Certbook does neither", err, q.Connected, all-1)
+	return display.Errorf("%w; etcd has no quorum: this member is connected to %d of the %d others. "+
+		"If they are running, check the firewalls between the masters, and etcd's log; otherwise start them. Then run 'certbook run recover' again. "+
+		"Only if they no longer exist, restore a snapshot ('etcdutl snapshot restore'), which Certbook does not do", err, q.Connected, all-1)
 }
 
 // quorumTimeout is the timeout for the last check of an unhealthy member.

@@ -68,7 +68,8 @@ func testLostQuorum(t *testing.T) {
 	n.Respond("http://127.0.0.1:2381/metrics", 200, metrics)
 	err := wait()
 	require.ErrorContains(t, err, lost)
-	require.ErrorContains(t, err, "restore a snapshot ('etcdutl snapshot restore') or start this member with --force-new-cluster; Certbook does neither")
+	require.ErrorContains(t, err, "restore a snapshot ('etcdutl snapshot restore'), which Certbook does not do")
+	require.NotContains(t, err.Error(), "--force-new-cluster", "the others may be running")
 
 	n.Respond("http://127.0.0.1:2381/metrics", 200, metrics+`etcd_network_active_peers{Local="a",Remote="b"} 1`+"\n")
 	err = wait()

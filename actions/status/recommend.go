@@ -203,8 +203,8 @@ func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advi
 	case masters-lostMasters < quorum:
 		return []advice.Advice{start, advice.Manual(display.Message(
 			"etcd needs %d of these %d masters for a quorum: with fewer, new certificates "+
-				"cannot restore the cluster; restore a snapshot ('etcdutl snapshot restore') or start one member with "+
-				"--force-new-cluster, neither of which Certbook does", quorum, masters))}
+				"cannot restore the cluster; only if the others no longer exist, "+
+				"restore a snapshot ('etcdutl snapshot restore'), which Certbook does not do", quorum, masters))}
 	}
 	return []advice.Advice{start, command.After(display.Message(
 		"or, if %s no longer exists, go on without it", lost))}

@@ -272,6 +272,9 @@ docs/development/failures.md:
   - case: Two of three control-plane nodes are lost.
     tests: [actions/restart TestLostQuorum]
     sources: [s9, s56]
+  - case: A firewall separates the control-plane nodes.
+    tests: [actions/internal/hostio/startup TestMembersThatCannotReachEachOther]
+    sources: [s9]
   - case: A member was removed from etcd while its host was away, or is a learner.
     tests: [actions/node TestLostMembers]
     sources: [s57]

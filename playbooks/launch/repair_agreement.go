@@ -57,7 +57,7 @@ func (r *repair) agree(ctx context.Context) (next proposal, isAgreed bool, err e
 		return next, false, err
 	}
 	// If the API is down and nobody is asked, a plan would only make the outage longer, unless it has guesses to show.
-	isInHurry := yes && !r.DryRun && next.Cost.API == advice.OutageOngoing && !hasDamagedFiles(r.Check.Report)
+	isInHurry := yes && !r.DryRun && isRecovery(next.Step) && !hasDamagedFiles(r.Check.Report)
 	if !isInHurry && !r.agreed.covers(next) {
 		if next.Cost, err = r.plannedCost(ctx, next); err != nil {
 			return next, false, err
@@ -147,19 +147,24 @@ func (r *repair) propose(ctx context.Context, step advice.Step) (p proposal, err
 	if err != nil {
 		return p, err
 	}
-	if skipped := p.job.docs.SkippedInEmergency(); step.Cost.API == advice.OutageOngoing && len(skipped) > 0 {
+	if skipped := p.job.docs.SkippedInEmergency(); isRecovery(step) && len(skipped) > 0 {
 		p.job.warn(display.Message("nothing may hold up a recovery or a rollback, so these steps of your overlays are skipped: %s", strings.Join(skipped, ", ")))
 	}
 	p.documents = plan.Documents
 	p.Cost.Hosts = plan.HostNames()
 	p.Cost = withRestarts(p.Cost, plan.MayRestart())
-	if step.Cost.API != advice.OutageOngoing { // No window holds up a recovery.
+	if !isRecovery(step) { // No window holds up a recovery.
 		p.Cost.Postponed = whyWindowIsClosed(plan)
 	}
 	for _, missed := range p.job.earlier.madeUpFor {
 		p.Cost.Missed = append(p.Cost.Missed, mapped(missed.Steps, func(id string) string { return missed.Host + "/" + id })...)
 	}
 	return p, nil
+}
+
+// isRecovery reports whether a step is to bring the API back. A renewal keeps its gates and hooks even if that is down.
+func isRecovery(step advice.Step) bool {
+	return step.Cost.API == advice.OutageOngoing && !step.Advice.Runs(advice.Renew, advice.Kubelets)
 }
 
 // whyWindowIsClosed says why a maintenance window of a plan is closed now, or returns "".

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
@@ -57,7 +58,11 @@ func (w *Watch) checkRepeatedErrors(ctx context.Context) error {
 	if err != nil {
 		return nil // The wait has its own limit.
 	}
-	return w.judgeErrors(readRecords(out.Stdout), name, time.Now())
+	logs := readRecords(out.Stdout)
+	if err := w.checkPeers(ctx, logs.text("peers", kube.Etcd), time.Now()); err != nil {
+		return err
+	}
+	return w.judgeErrors(logs, name, time.Now())
 }
 
 func (w *Watch) judgeErrors(r records, name string, now time.Time) error {

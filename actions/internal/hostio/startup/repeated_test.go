@@ -66,13 +66,15 @@ func TestScriptForErrors(t *testing.T) {
 	put("journalctl", "#!/bin/sh\nprintf '%s\\n' 'E0101 pod=kube-system/etcd-m1' 'E0101 pod=kube-system/other'\n", 0)
 	put("kube-system_etcd-m1_0/etcd/9.log", `{"log":"E0101 old\n","stream":"stderr"}`+"\n", time.Hour)
 	put("kube-system_etcd-m1_0/etcd/10.log",
-		"2024-03-01T10:00:00Z stderr F E0101 new\n2024-03-01T10:00:00Z stderr F I0101 fine\n", 0)
+		"2024-03-01T10:00:00Z stderr F E0101 new\n2024-03-01T10:00:00Z stderr F I0101 fine\n"+
+			"2024-03-01T10:00:00Z stderr F health check for peer b could not connect\n", 0)
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", errorsScript, "sh", dir, "etcd", "", "10")
 	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
 	out, err := cmd.Output()
 	require.NoError(t, err)
 	for kind, want := range map[string]string{
 		"kubelet": "E0101 pod=kube-system/etcd-m1", "own": "E0101 new", "earlier": "E0101 old",
+		"peers": "health check for peer b could not connect",
 	} {
 		require.Equal(t, []string{want}, logLines(readRecords(out).text(kind, "etcd")))
 	}

@@ -41,6 +41,8 @@ type Watch struct {
 	facts    Facts
 	failures map[string]failure // by unit or component
 	excused  map[string]string  // the exit of a component that may have been due to what it needs, which is healthy now
+
+	partitionedSince time.Time // see checkPeers
 }
 
 // failure is what a Watch remembers about something that is down.

@@ -21,7 +21,7 @@ func (p *planner) planRepair() {
 
 // addCosts says of each run of a repair which CAs and keys it changes, and whether the API will be away.
 func (p *planner) addCosts() {
-	isDown := p.needsRecovery()
+	isDown := p.needsRecovery() || p.apiIsDown()
 	for i, s := range p.steps {
 		if !s.IsAutomatic() || s.Advice.Verb != advice.VerbRun {
 			continue
@@ -38,6 +38,13 @@ func (p *planner) addCosts() {
 		}
 		isDown = isDown && s.Advice.Runs(advice.CheckOnly, advice.SystemdEtcd) // Any other run brings the masters back.
 	}
+}
+
+// apiIsDown reports whether no API server works, for whatever reason.
+func (c *cluster) apiIsDown() bool {
+	mayServe := func(h Host) bool { return h.isCheckedMaster() && !h.hasFailedAPIServer() }
+	hasChecked := slices.ContainsFunc(c.hosts, Host.isCheckedMaster)
+	return hasChecked && !slices.ContainsFunc(slices.Concat(c.hosts, c.beyondLimit), mayServe) && !c.apiIsUp()
 }
 
 // canSpareMaster reports whether etcd keeps its quorum while one master restarts.

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"path"
 	"slices"
 
 	"certbook/actions/certs"
@@ -44,6 +45,16 @@ func (h Host) isDown() bool {
 		return c.Verdict().TakesDown(kube.APIServer, kube.Etcd) && !isStillLoaded
 	})
 	return hasUselessCertificate || h.Expiry.EtcdDown || h.isOutOfService()
+}
+
+// hasFailedAPIServer reports whether the master's API server is not running, or gives no answer to a good admin.conf.
+func (h Host) hasFailedAPIServer() bool {
+	isStopped := slices.ContainsFunc(h.Uses, func(u node.Use) bool { return u.Component == kube.APIServer && u.Stopped })
+	hasBadLogin := h.View.Refused || h.hasCertificate(func(c certs.Certificate) bool {
+		works := c.State == string(kube.OK) || c.State == string(kube.Due)
+		return path.Base(c.Path) == catalog.AdminConf && !works
+	})
+	return isStopped || h.View.Problem != "" && !hasBadLogin
 }
 
 // hasInvalidCA reports whether a CA of the host is outside its dates, so that it can sign nothing that works.

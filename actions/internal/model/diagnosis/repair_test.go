@@ -121,6 +121,16 @@ func TestCostSaysWhetherAPIIsAway(t *testing.T) {
 	}
 }
 
+func TestAPIThatIsDownWithValidCertificatesDoesNotStayAvailable(t *testing.T) {
+	for isRefused, want := range map[bool]advice.Outage{false: advice.OutageOngoing, true: advice.OutageNone} {
+		hosts := threeMasters(machine{due: true})
+		for i := range hosts {
+			hosts[i].View.Problem, hosts[i].View.Refused = "kubectl has failed", isRefused
+		}
+		require.Equal(t, want, Diagnose(hosts, Circumstances{ForRepair: true}).Route[0].Cost.API)
+	}
+}
+
 func TestOtherCertificatesAreRenewedAfterTheCAs(t *testing.T) {
 	extend := advice.Run(advice.Extend)
 	for name, c := range map[string]struct {
