@@ -63,6 +63,7 @@ type Progress struct {
 type shownProgress struct {
 	changing   map[string]string // by host and step: the subject that the step is changing
 	said       map[string]string // by step: the latest error that was shown
+	warned     map[string]string // by step and text: the first host that had a warning
 	scripts    []string          // Their numbers begin with 1.
 	hasChanges bool              // A step has begun to change something.
 }
@@ -79,10 +80,11 @@ func inBrief(k engine.Kind) bool {
 // Emit writes the line for an event, if it has one.
 func (p *Progress) Emit(e engine.Event) {
 	if p.shown == nil {
-		p.shown = &shownProgress{changing: map[string]string{}, said: map[string]string{}}
+		p.shown = &shownProgress{changing: map[string]string{}, said: map[string]string{}, warned: map[string]string{}}
 	}
 	if !p.Verbose && !p.Times {
 		e = p.withoutRepetition(e)
+		e.Warnings = p.newWarnings(e)
 	}
 	if p.Brief && !inBrief(e.Kind) {
 		e = engine.Event{Time: e.Time, Host: e.Host, Step: e.Step, Warnings: e.Warnings, Printed: e.Printed}
@@ -216,6 +218,22 @@ func (p *Progress) withoutRepetition(e engine.Event) engine.Event {
 		e.Error = display.Short(display.Line(p.Text(e.Error)), p.Width-detailIndent)
 	}
 	return e
+}
+
+// newWarnings returns the warnings of an event without the long ones that its step has shown already. If that was for
+// another host, a reference to that host takes their place.
+func (p *Progress) newWarnings(e engine.Event) (list []string) {
+	for _, text := range e.Warnings {
+		first, isKnown := p.shown.warned[e.Step+"/"+text]
+		switch {
+		case !isKnown || len(text) <= longError:
+			p.shown.warned[e.Step+"/"+text] = e.Host
+			list = append(list, text)
+		case first != e.Host:
+			list = append(list, display.Message("the same as for %s", first))
+		}
+	}
+	return slices.Compact(list)
 }
 
 // longError is the length of an error that is not worth reading twice within a moment.

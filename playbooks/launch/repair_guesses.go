@@ -55,12 +55,10 @@ func (r *repair) announcingGuesses(run Work) Work {
 		shown = append(shown, mapped(p.Cost.Warnings, func(line string) string { return r.guessIn[line] })...)
 	}
 	return func(ctx context.Context, ctl Control) (*Result, error) {
-		follow := ctl.Events
+		follow, firstHost := ctl.Events, map[string]string{}
 		ctl.Events = func(e engine.Event) {
 			if e.Kind == engine.StepIntent {
-				step := &engine.StepReport{Changes: e.Changes}
-				step.Warnings = slices.DeleteFunc(slices.Clone(e.Warnings), func(text string) bool { return slices.Contains(shown, text) })
-				r.site.warn(r.fileWarnings(&engine.Report{Order: []string{e.Host}, Steps: map[string][]*engine.StepReport{e.Host: {step}}})...)
+				r.announce(e, shown, firstHost)
 			}
 			if follow != nil {
 				follow(e)
@@ -68,4 +66,24 @@ func (r *repair) announcingGuesses(run Work) Work {
 		}
 		return run(ctx, ctl)
 	}
+}
+
+// announce prints the warnings about the files that a step is about to write, except those that the route has shown.
+// firstHost has the host for which each text was printed. Another host only gets a reference to that.
+func (r *repair) announce(intent engine.Event, shown []string, firstHost map[string]string) {
+	step := &engine.StepReport{Changes: intent.Changes}
+	for _, text := range intent.Warnings {
+		isAboutOther := func(c engine.Change) bool { return !slices.Contains(c.Warnings, text) }
+		files := mapped(slices.DeleteFunc(slices.Clone(intent.Changes), isAboutOther), func(c engine.Change) string { return c.Subject })
+		switch first := firstHost[text]; {
+		case len(files) == 0, first == intent.Host, slices.Contains(shown, text):
+		case first == "":
+			firstHost[text] = intent.Host
+			step.Warnings = append(step.Warnings, text)
+		default:
+			r.site.warn(display.Message("%s: the same as for %s, about %s", intent.Host, first, display.Names(files, 4)))
+		}
+	}
+	steps := map[string][]*engine.StepReport{intent.Host: {step}}
+	r.site.warn(r.fileWarnings(&engine.Report{Order: []string{intent.Host}, Steps: steps})...)
 }

@@ -111,4 +111,5 @@ func TestRepairSaysThatNamesMayBeMissing(t *testing.T) {
 	require.Zero(t, code, output)
 	require.Regexp(t, `warning: m1.*: /etc/kubernetes/pki/apiserver.crt gets the subject "CN=kube-apiserver" and the names`, output)
 	require.NotContains(t, output, "cannot lock the cluster")
+	require.NotRegexp(t, `(?s)lost files get .*lost files get `, output)
 }

@@ -102,9 +102,11 @@ func (p *repairPrinter) afterStep(ctx context.Context, step advice.Step, rep res
 		return nil
 	}
 	shown := withoutFindings(rep.Report)
-	if own, _ := p.OutdatedKubeconfig(rep.Result); own != "" && p.settings.Inventory == "" { // This machine is the master.
-		shown.Steps = withoutWarningsAbout(own, shown.Steps)
+	own := ""
+	if p.settings.Inventory == "" { // This machine is the master.
+		own, _ = p.OutdatedKubeconfig(rep.Result)
 	}
+	shown.Steps = withoutWarningsAbout(own, shown.Steps)
 	report.Result(p.prompts.std.out, shown, p.style())
 	p.next = rep.Next
 	return p.copyCheckpoint(ctx, rep)
@@ -129,13 +131,17 @@ func withoutFindings(rep *engine.Report) *engine.Report {
 }
 
 // withoutWarningsAbout returns a copy of the steps of a run that has no warning about the user's own kubeconfig. The
-// repair updates that file next, and if it does not, its last check warns again.
+// repair updates that file next, and if it does not, its last check warns again. The copy also lacks the warnings about
+// the new files, which the repair has printed before it wrote them.
 func withoutWarningsAbout(kubeconfig string, all map[string][]*engine.StepReport) map[string][]*engine.StepReport {
 	shown := map[string][]*engine.StepReport{}
 	for host, steps := range all {
 		for _, step := range steps {
 			expiry, _ := step.Outputs.(certs.Expiry) // No other step warns of that file.
 			unwanted, without := expiry.WarningsAboutCopy(kubeconfig), *step
+			for _, change := range step.Changes {
+				unwanted = slices.Concat(unwanted, change.Warnings)
+			}
 			without.Warnings = slices.DeleteFunc(slices.Clone(step.Warnings), func(text string) bool { return slices.Contains(unwanted, text) })
 			shown[host] = append(shown[host], &without)
 		}
