@@ -152,6 +152,7 @@ func withAllExamples(t *testing.T) clitest.Customized {
 	}
 	s.Program(t, "kubectl", `
 case "$2 $4 $5" in
+"get m1 "*) ;;
 drain* | uncordon*) note "$2 $3" ;;
 *" etcd-m1 --") note snapshot ;;
 *" diff --server-side") [ "$(cat)" = "$(cat "$dir/secret")" ] ;;

@@ -33,11 +33,15 @@ func withProduction(t *testing.T) clitest.Customized {
 	s := clitest.NewCustomized(t)
 	s.Program(t, "kubectl", `
 case "$2 $4" in
+"get m"?) ;;
 drain* | uncordon*) note "$2 $3" ;;
 *" etcd-m"?) note snapshot ;;
 *) exec "${0%/local/bin/*}/bin/kubectl" "$@" ;;
 esac`)
-	s.Program(t, "socat", `read -r _ _ server _ state; note "$state ${server#*/}"; echo`)
+	s.Program(t, "socat", `
+read -r verb _ server _ state
+[ "$verb" = set ] || exec printf '3 apis 1 %s 127.0.0.1 2 0 1 1\n' m1 m2 m3
+note "$state ${server#*/}"; echo`)
 	for _, host := range []string{"m2", "m3"} {
 		nodetest.Put(t, s.Dir+"/"+host+"/usr/local/bin/kubectl", nodetest.Text(t, s.Dir+"/m1/usr/local/bin/kubectl"), 0o755)
 	}
@@ -96,7 +100,7 @@ func TestProductionExampleOnTheSandbox(t *testing.T) {
 	// The rollback of a rotation skips the rules, but puts back the master that the killed run has left out.
 	s.Exits(t, -1, command(killAt("step-started m1/trust_restart"), "rotate-ca", windowIsOpen)...)
 	logs := s.Runs().Logs()
-	require.Contains(t, s.Exits(t, 0, "certbook", "rollback", "--yes", logs[len(logs)-1]), "are skipped: window, snapshot, drain, leave")
+	require.Contains(t, s.Exits(t, 0, "certbook", "rollback", "--yes", logs[len(logs)-1]), "are skipped: window, snapshot, cordoned, drain, servers, leave")
 	want = slices.Concat([]string{"snapshot"}, protected("m1"))
 	require.Equal(t, want, s.Told(t)[:len(want)])
 

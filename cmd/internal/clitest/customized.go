@@ -1,6 +1,7 @@
 package clitest
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -46,7 +47,13 @@ func NewCustomized(t *testing.T, examples ...string) Customized {
 	require.NotNil(t, found, d.Out.String())
 	s := Customized{Dir: found[1], Inventory: found[2], Examples: examples}
 	s.Env = append(os.Environ(), "CERTBOOK_SANDBOX="+s.Dir, "CERTBOOK_RUN_DIR="+t.TempDir())
-	s.Program(t, "kubectl", `case "$2" in drain | uncordon) ;; *) exec "${0%/local/bin/*}/bin/kubectl" "$@" ;; esac; note "$2 $3"; [ ! -e "$dir/no-$2" ]`)
+	s.Program(t, "kubectl", `
+case "$2 $3" in
+"get node") [ ! -e "$dir/cordoned" ] || printf true ;;
+drain*) note "$2 $3"; touch "$dir/cordoned"; [ ! -e "$dir/no-drain" ] ;;
+uncordon*) note "$2 $3"; [ ! -e "$dir/no-uncordon" ] && rm -f "$dir/cordoned" ;;
+*) exec "${0%/local/bin/*}/bin/kubectl" "$@" ;;
+esac`)
 	server := httptest.NewServer(http.HandlerFunc(s.serve))
 	t.Cleanup(server.Close)
 	s.Server = server.URL
@@ -92,7 +99,13 @@ func (s Customized) serve(w http.ResponseWriter, r *http.Request) {
 		call = "load balancer: " + body.AdminState
 		if _, err := os.Stat(filepath.Join(s.Dir, "no-haproxy")); err == nil {
 			w.WriteHeader(http.StatusServiceUnavailable)
+		} else if err := os.WriteFile(filepath.Join(s.Dir, "admin_state"), []byte(body.AdminState), 0o600); err != nil {
+			call = err.Error()
 		}
+	case "GET /v3/services/haproxy/runtime/backends/kube-apiserver/servers/m1":
+		state, _ := os.ReadFile(filepath.Join(s.Dir, "admin_state")) // There is no file before the first change.
+		fmt.Fprintf(w, `{"admin_state":%q}`, cmp.Or(string(state), "ready"))
+		return
 	case "GET /api/now/table/change_request":
 		call = "change " + r.URL.Query().Get("number")
 		fmt.Fprint(w, map[string]string{"change CHG1": `{"result":[{"state":"-4"}]}`, "change CHG2": `{"result":[{"state":"-1"}]}`, "change none": `{"result":[]}`}[call])

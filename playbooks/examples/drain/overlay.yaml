@@ -9,6 +9,14 @@ insert:
   # that is down, kubectl would get no answer.
   - at: before_host
     steps:
+      - id: cordoned
+        action: run-command
+        when: '"masters" in host.groups && not change.down'
+        with:
+          argv: [kubectl, --kubeconfig=/etc/kubernetes/admin.conf, get, node, "${change.node}", "--output=jsonpath={.spec.unschedulable}"]
+          read_only: true
+          log_output: true    # A resumed run needs the first answer.
+
       - id: drain
         action: run-command
         when: '"masters" in host.groups && not change.down'
@@ -29,7 +37,8 @@ insert:
     steps:
       - id: uncordon
         action: run-command
-        when: steps.drain.changed || steps.drain.failed
+        # A node that was cordoned before the run stays so.
+        when: (steps.drain.changed || steps.drain.failed) && trim(steps.cordoned.stdout) != "true"
         with:
           argv: [kubectl, --kubeconfig=/etc/kubernetes/admin.conf, uncordon, "${change.node}"]
           harmless: true

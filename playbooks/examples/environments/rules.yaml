@@ -47,6 +47,14 @@ insert:
 
   - at: before_host
     steps:
+      - id: cordoned
+        action: run-command
+        when: vars.careful && "masters" in host.groups && not change.down
+        with:
+          argv: [kubectl, --kubeconfig=/etc/kubernetes/admin.conf, get, node, "${change.node}", "--output=jsonpath={.spec.unschedulable}"]
+          read_only: true
+          log_output: true    # A resumed run needs the first answer.
+
       - id: drain
         action: run-command
         when: vars.careful && "masters" in host.groups && not change.down
@@ -62,10 +70,23 @@ insert:
             - --timeout=5m
           harmless: true
 
-      - id: leave
+      - id: servers
         action: run-command
         on: lb1
         when: '"masters" in host.groups'
+        with:
+          argv: ${vars.haproxy}
+          stdin: "show servers state ${vars.backend}\n"
+          failed_when: rc != 0 || stdout not contains " ${host.name} "
+          read_only: true
+          log_output: true
+
+      # A server that somebody has set to drain or maint stays so. The third column
+      # after its name is srv_admin_state, in which 0 and 4 mean ready.
+      - id: leave
+        action: run-command
+        on: lb1
+        when: not steps.servers.skipped && split(split(steps.servers.stdout, " " + host.name + " ")[1], " ")[2] in ["0", "4"]
         with:
           argv: ${vars.haproxy}
           stdin: "set server ${vars.backend}/${host.name} state drain\n"
@@ -74,7 +95,7 @@ insert:
           harmless: true
 
   # These steps also run after a failure, and after a run that was killed is
-  # resumed or rolled back. That is why the two above are harmless.
+  # resumed or rolled back. That is why drain and leave are harmless.
   - at: always_after_host
     steps:
       - id: return
@@ -91,7 +112,8 @@ insert:
 
       - id: uncordon
         action: run-command
-        when: steps.drain.changed || steps.drain.failed
+        # A node that was cordoned before the run stays so.
+        when: (steps.drain.changed || steps.drain.failed) && trim(steps.cordoned.stdout) != "true"
         with:
           argv: [kubectl, --kubeconfig=/etc/kubernetes/admin.conf, uncordon, "${change.node}"]
           harmless: true

@@ -17,9 +17,19 @@ insert:
   # If the load balancer does not answer, the master is not changed, and the run ends.
   - at: before_host
     steps:
-      - id: leave
+      - id: server
         action: http-request
         when: '"masters" in host.groups'
+        with:
+          method: GET
+          url: ${vars.haproxy}/v3/services/haproxy/runtime/backends/${vars.backend}/servers/${host.name}
+          headers: {Authorization: "Basic ${toBase64(vars.haproxy_login)}"}
+          log_output: true    # A resumed run needs the first answer.
+
+      # A server that somebody has set to drain or maint stays so.
+      - id: leave
+        action: http-request
+        when: not steps.server.skipped && fromJSON(steps.server.body).admin_state not in ["drain", "maint"]
         with:
           method: PUT
           url: ${vars.haproxy}/v3/services/haproxy/runtime/backends/${vars.backend}/servers/${host.name}

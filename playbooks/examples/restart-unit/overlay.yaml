@@ -8,6 +8,7 @@ vars:
   unit: cluster-backup
 
 insert:
+  # Each run also starts the unit if it is stopped, so use this for a service that always runs.
   - after: verify
     steps:
       - id: unit
