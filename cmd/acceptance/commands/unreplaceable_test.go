@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"certbook/cmd/internal/clitest"
 
@@ -54,4 +55,15 @@ func TestPlanFailsForAFileThatCannotBeReplaced(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestImmutableCertificateOfTheKubelet(t *testing.T) {
+	s := clitest.NewSandbox(t, 9*24*time.Hour, func(string) {})
+	pair := s.Dir + "/m1/var/lib/kubelet/pki/kubelet"
+	chattr := func(mode string) { require.NoError(t, exec.Command("chattr", mode, pair+".crt", pair+".key").Run()) }
+	chattr("+i")
+	defer chattr("-i")
+	fix := "chattr -i -a " + pair + ".crt " + pair + ".key"
+	require.Contains(t, s.Ends(1, "plan"), fix)
+	require.Contains(t, s.Ends(1, "run", "--yes"), fix)
 }
