@@ -38,6 +38,7 @@ const (
 	Reconnected     Kind = "reconnected"     // The run has the connection and its lock back.
 	LockLost        Kind = "lock-lost"       // nothing more is changed on the host, or a lock has expired or could not be released
 	HostFinished    Kind = "host-finished"
+	stepRechecked   Kind = "step-rechecked" // Findings and Warnings replace those that the step has reported.
 	Interrupted     Kind = "interrupted"
 	Notified        Kind = "notified" // a message about the run was sent, or could not be sent: Error
 	RunFinished     Kind = "run-finished"

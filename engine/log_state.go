@@ -101,6 +101,8 @@ func (op *loggedOperation) add(e Event, spec Spec) {
 		op.addRunEvent(e)
 	case HostConnected, HostUnreachable, HostLocked, LockTakenOver, LockLost, HostFinished:
 		op.addHostEvent(e)
+	case stepRechecked:
+		op.host(e.Host).addRecheck(e)
 	default:
 		if e.Step != "" {
 			op.addStepEvent(e)

@@ -159,6 +159,17 @@ func (t *timeline) observe(e Event, spec Spec, now int) {
 	t.observations = append(t.observations, seen)
 }
 
+// addRecheck replaces what a step has reported. Its outputs stay, because later steps have acted on them.
+func (t *timeline) addRecheck(e Event) {
+	own := t.entriesOf(e.Step)
+	for _, seen := range own.observations {
+		seen.findings = e.Findings
+	}
+	for _, result := range own.results {
+		result.Warnings = e.Warnings
+	}
+}
+
 // dropObsoleteFindings forgets what earlier attempts have found with a step that has now succeeded. What they have found
 // about a change that is still in place remains true, although the step has no reason to say it again.
 func (t *timeline) dropObsoleteFindings(e Event) {

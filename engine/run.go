@@ -86,6 +86,7 @@ func (r *Runner) Run(ctx context.Context, plan *Plan, origin Origin) *Report {
 		x.plays(ctx)
 		x.runOwedFinally(ctx)
 		x.lastPlays(ctx)
+		x.recheck(ctx)
 	}
 	x.close(ctx)
 	return x.report(ctx)

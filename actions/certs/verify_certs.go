@@ -34,7 +34,8 @@ type VerifyCerts struct {
 	trials       *connections.Trials       // shared in the same way; nil if no connections are tried
 	onlyHost     bool                      // The API server is not asked for the masters and nodes.
 
-	search *issue.Search // Check leaves this for TakeNotes.
+	search     *issue.Search // Check leaves this for TakeNotes.
+	secretsErr error         // It says why Check has not read some Secrets.
 }
 
 // Proofs is what VerifyCerts finds.
@@ -98,6 +99,18 @@ var (
 
 // Check implements engine.Action.
 func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	if !contract.IsRecheck(ctx) {
+		return a.verify(ctx, p)
+	}
+	a.clusterInfos, a.trials = &clusterview.ClusterInfos{}, &connections.Trials{} // The shared ones have old answers.
+	res, err := a.verify(ctx, p)
+	if proofs, _ := res.Outputs.(Proofs); proofs.Cluster.Problem != "" {
+		return res, errors.New(proofs.Cluster.Problem)
+	}
+	return res, errors.Join(err, a.secretsErr)
+}
+
+func (a *VerifyCerts) verify(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	if !a.Enabled {
 		return engine.Result{Outputs: Proofs{}, Warnings: []string{"not proven that the new certificates are in use: verification is disabled"}}, nil
 	}
@@ -187,7 +200,7 @@ func (a *VerifyCerts) lookFurther(ctx context.Context, p engine.Probe, layout ku
 	_ = node.Parallel(requests...) // Each of them reports its errors as findings.
 	proofs.Cluster.Untried = slices.Concat(proofs.Cluster.Untried, others.Untried)
 	proofs.Cluster.Warnings = others.Warnings
-	a.search = others.Search
+	a.search, a.secretsErr = others.Search, others.Err
 	return slices.Concat(ofClusterInfo, ofKubelet, elsewhere, ofConnections, others.Findings)
 }
 

@@ -91,9 +91,9 @@ func (a *Preflight) obstacles(layout kube.Layout, facts engine.Output) (list []e
 		case "address":
 			addresses = append(addresses, localAddresses(first, rest))
 		case "free":
-			list = append(list, a.lackOfRoom(first, rest, a.FreeMiB, "MiB")...)
+			list = append(list, a.lackOfRoom(first, rest, a.FreeMiB, scratchMiB, "MiB")...)
 		case "inodes":
-			list = append(list, a.lackOfRoom(first, rest, a.FreeInodes, "inodes")...)
+			list = append(list, a.lackOfRoom(first, rest, a.FreeInodes, scratchInodes, "inodes")...)
 		case "kubeadm":
 			pid, err := strconv.Atoi(first)
 			if command := kube.RunningKubeadm(rest); command != "" && err == nil && kubeadms < node.MaxNamed {
@@ -142,17 +142,30 @@ func removeCopies(pods kube.Pods) string {
 	return engine.Command{Argv: slices.Concat([]string{"mv", "-i"}, copies, []string{"/root/"})}.Line()
 }
 
-// lackOfRoom reports a file system that has too little space or too few inodes. index is that of its path.
-func (a *Preflight) lackOfRoom(index, free string, want int, unit string) []engine.Finding {
+// This much must be free for engine.ScratchDir. /run is small on a healthy machine, so the usual limits do not apply.
+const (
+	scratchMiB    = 2
+	scratchInodes = 100
+)
+
+// lackOfRoom reports a file system that has too little space or too few inodes. index is that of its path, and
+// engine.ScratchDir comes after the last one.
+func (a *Preflight) lackOfRoom(index, free string, want, wantInScratch int, unit string) []engine.Finding {
+	dirs := append(slices.Clone(a.Paths), path.Dir(engine.ScratchDir))
 	i, errIndex := strconv.Atoi(index)
 	n, errFree := strconv.Atoi(free)
-	isUnderstood := errIndex == nil && errFree == nil && i >= 0 && i < len(a.Paths)
+	cure := display.Message("delete files there; 'certbook prune' deletes old backups")
+	if i == len(a.Paths) {
+		want = min(want, wantInScratch)
+		cure = display.Message("delete files there, because new certificates are staged in it, and containers need it to start")
+	}
+	isUnderstood := errIndex == nil && errFree == nil && i >= 0 && i < len(dirs)
 	if !isUnderstood || n >= want {
 		return nil
 	}
 	return []engine.Finding{{
 		Code: codes.DiskFull,
-		What: display.Message("%s has only %d %s free, and needs %d", a.Paths[i], n, unit, want),
-		Cure: display.Message("delete files there; 'certbook prune' deletes old backups"),
+		What: display.Message("%s has only %d %s free, and needs %d", dirs[i], n, unit, want),
+		Cure: cure,
 	}}
 }

@@ -26,6 +26,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -71,7 +72,8 @@ func PreflightSpec(now func() time.Time) engine.Spec {
 		Summary: "fail if a renewal would fail halfway",
 		Doc: `Checks that commands run as root; that kubeadm is installed, can renew certificates
 and matches the cluster's version; that no other kubeadm is running; that there is
-enough free space; that swap does not prevent a running kubelet from restarting;
+enough free space in paths, and 2 MiB in /run, where the new files are staged;
+that swap does not prevent a running kubelet from restarting;
 that the host's clock agrees with the controller's; that every private key
 (including CA keys) matches its certificate, or can be renewed with it; and that the
 manifests directory has only one manifest for each component.
@@ -121,7 +123,10 @@ func (a *Preflight) survey(ctx context.Context, p engine.Probe) (s surveyed, err
 				return err
 			}
 			s.found, s.public = examined.Found, examined.PublicKeys
-			s.inCluster, s.copies = a.inCluster(ctx, p, s.layout, s.found)
+			s.inCluster, s.copies, err = a.inCluster(ctx, p, s.layout, s.found)
+			if contract.IsRecheck(ctx) {
+				return err
+			}
 			return nil
 		},
 		func() (err error) { s.facts, err = a.machine(ctx, p); return err },
@@ -214,6 +219,7 @@ func (a *Preflight) machine(ctx context.Context, p engine.Probe) (engine.Output,
 	for _, dir := range a.Paths {
 		args = append(args, p.Path(dir))
 	}
+	args = append(args, p.Path(engine.ScratchDir))
 	out, err := p.Query(ctx, engine.Script("check user, space, processes and timers", preflightScript, args...))
 	if err != nil {
 		return out, fmt.Errorf("preflight: %w", err)
@@ -242,16 +248,16 @@ func judge(p engine.Probe, facts engine.Output, problem func(error), res *engine
 // inCluster warns of software in the cluster that renews certificates and of names in the
 // cluster's configuration that certificates lack, and reports Secrets with a copy of a
 // client certificate that expires soon. An API server that does not answer is no problem.
-func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) (warnings []string, copies []engine.Finding) {
+// The error only says why there may be more copies.
+func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) (warnings []string, copies []engine.Finding, copiesErr error) {
 	// Each request starts a kubectl, and a recovery would wait for them only to have them refused.
 	client, noClient := kubeapi.Local(p, layout)
 	if noClient == nil && kube.Find(found, catalog.AdminConf).State(a.now(), 0) == kube.Expired {
-		return nil, nil
+		return nil, nil, nil
 	}
 	paths := append([]string{kube.ConfigurationPath}, kube.RenewalPaths(layout.Node.Name, a.Cluster)...)
 	var answers [][]byte
 	var inSecrets []secrets.Copy
-	var copiesErr error
 	err := node.Parallel(
 		func() (err error) { answers, err = node.QueryCluster(ctx, p, layout, paths...); return err },
 		func() error {
@@ -263,7 +269,7 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 	)
 	copies, warnings = secrets.Judge(inSecrets, nil, a.now())
 	if err != nil {
-		return unansweredWarnings(err, hasFailedCertificate(ctx, p, layout, a.now())), copies
+		return unansweredWarnings(err, hasFailedCertificate(ctx, p, layout, a.now())), copies, copiesErr
 	}
 	if copiesErr != nil {
 		warnings = append(warnings, display.Message("not all Secrets were searched for copies of certificates: %v", copiesErr))
@@ -277,7 +283,7 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 		renewals = []string{fmt.Sprintf("cannot look for kucero, ekco and Cluster API: %v", err)}
 	}
 	deleted := clusterview.DeletedNode(layout, layout.Node.Name, answers[1])
-	return slices.Concat(warnings, deleted, names, renewals[:min(len(renewals), node.MaxNamed)]), copies
+	return slices.Concat(warnings, deleted, names, renewals[:min(len(renewals), node.MaxNamed)]), copies, copiesErr
 }
 
 // unansweredWarnings says what is not checked because the API server has not answered. A host that is no master has

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,9 @@ func TestPreflight(t *testing.T) {
 		"good":  {func(*nodetest.FakeNode, *Preflight) {}, nil},
 		"root":  {func(n *nodetest.FakeNode, _ *Preflight) { n.Facts = "uid 1000\nfree 0 999\nfree 1 999\n" }, []string{"user id 1000, but kubeadm needs root"}},
 		"space": {func(n *nodetest.FakeNode, _ *Preflight) { n.Facts = "uid 0\nfree 0 999\nfree 1 7\n" }, []string{"/var/lib has only 7 MiB free, and needs 100"}},
+		"full /run": {func(n *nodetest.FakeNode, a *Preflight) { n.Facts += fmt.Sprintf("free %d 0\n", len(a.Paths)) },
+			[]string{"/run has only 0 MiB free, and needs 2"}},
+		"small /run": {func(n *nodetest.FakeNode, a *Preflight) { n.Facts += fmt.Sprintf("free %d 40\n", len(a.Paths)) }, nil},
 		"inodes": {func(n *nodetest.FakeNode, _ *Preflight) { n.Facts = "uid 0\nfree 0 999\ninodes 0 12\n" },
 			[]string{"/etc/kubernetes has only 12 inodes free, and needs 1000"}},
 		"kubeadm runs": {func(n *nodetest.FakeNode, _ *Preflight) {

@@ -24,7 +24,7 @@ for p; do
 	device="<$(stat -L -c %d -- "$d" || printf 'path %s' $i)>"
 	case $seen in *"$device"*) continue ;; esac
 	seen=$seen$device
-	df -Pm -- "$d" 2>/dev/null | awk -v i=$i 'NR == 2 {print "free", i, $4}'
+	df -Pm -- "$d" 2>/dev/null | awk -v i=$i 'NR == 2 && $2 + 0 > 0 {print "free", i, $4}'
 	df -Pi -- "$d" 2>/dev/null | awk -v i=$i 'NR == 2 && $2 + 0 > 0 {print "inodes", i, $4}'
 done
 

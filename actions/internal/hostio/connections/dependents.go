@@ -26,6 +26,7 @@ type Dependents struct {
 	Untried  []trust.Untried
 
 	Search *record.Search // It belongs into the host's record. It is nil unless the Secrets have just been searched.
+	Err    error          // It says why some Secrets were not read.
 }
 
 // clusterDependents has the results of the work that one master does for all of its cluster.
@@ -78,5 +79,6 @@ func (t *Trials) TryDependents(ctx context.Context, p engine.Probe, l kube.Layou
 		Warnings: slices.Concat(webhooks.Warnings, copies.Warnings),
 		Untried:  slices.Concat(webhooks.Untried, copies.Untried),
 		Search:   copies.Search,
+		Err:      copies.Err,
 	}
 }

@@ -49,6 +49,8 @@ type Report struct {
 	Warnings []string
 	Untried  []trust.Untried
 	Search   *issue.Search // It belongs into the master's record. It is nil if there is nothing new to remember.
+
+	Err error // It says why some Secrets were not read. The other fields mention that, too.
 }
 
 // Look searches the Secrets if that is due and allowed, and otherwise reads those that the master remembers.
@@ -59,7 +61,7 @@ func (f *Finder) Look(ctx context.Context, m Master, maySearch bool) Report {
 		return f.search(ctx, m)
 	}
 	known := f.readKnown(ctx, m)
-	var r Report
+	r := Report{Err: known.err}
 	r.Findings, r.Warnings = Judge(known.copies, m.Replaced, m.Now)
 	var whyNot string
 	switch {
@@ -85,6 +87,7 @@ func (f *Finder) search(ctx context.Context, m Master) (r Report) {
 	}
 	r.Findings, r.Warnings = Judge(found.copies, m.Replaced, m.Now)
 	if found.err != nil {
+		r.Err = found.err
 		r.Warnings = append(r.Warnings, notAllSearched(found.err))
 	}
 	if found.err == nil || errors.Is(found.err, errTimeIsUp) {

@@ -1,0 +1,104 @@
+package engine
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"certbook/internal/contract"
+)
+
+// A step of the user may fix what an earlier check has reported, such as an old certificate in a Secret. Nobody knows
+// what such a step does, so the check is repeated at the end of the run. If that fails, its first report stands.
+
+// recheckTimeout limits the repeated checks of one host.
+const recheckTimeout = 30 * time.Second
+
+// recheck repeats the checks that have reported something before the last change by a step of the user.
+func (x *execution) recheck(ctx context.Context) {
+	if x.plan.Run.Plan {
+		return
+	}
+	changedAt := 0
+	for _, name := range x.plan.HostNames() {
+		for _, ended := range x.endedSteps(x.hosts[name]) {
+			isOfUser := !ended.run.step.isBuiltIn() || ended.run.step.isCommand()
+			if isOfUser && ended.result.Status == StatusChanged {
+				changedAt = max(changedAt, ended.result.at)
+			}
+		}
+	}
+	if changedAt == 0 || x.halted(ctx) {
+		return
+	}
+	x.forEachHost(x.plan.HostNames(), func(h *hostState) {
+		if h.err != nil || h.conn == nil {
+			return
+		}
+		ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
+		defer cancel()
+		for _, ended := range x.endedSteps(h) {
+			if ended.isReported && ended.result.at < changedAt {
+				ended.run.checkAgain(ctx, ended.hasFindings)
+			}
+		}
+	})
+}
+
+// endedStep is a step with its latest result on a host, which may be that of an earlier attempt.
+type endedStep struct {
+	run         *stepRun
+	result      *loggedResult
+	hasFindings bool
+	isReported  bool // It is a check, and the summary would have its findings or warnings.
+}
+
+// endedSteps returns the steps that have a result on a host.
+func (x *execution) endedSteps(h *hostState) (list []endedStep) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	logged := x.replay.log.host(h.name)
+	lastOf := map[string]*observation{} // A later step replaces what the same action has reported.
+	for _, seen := range logged.observations {
+		if seen.status == StatusOK && contract.IsRechecked(seen.action) {
+			lastOf[seen.action] = seen
+		}
+	}
+	for i := range x.plan.Plays {
+		play := &x.plan.Plays[i]
+		for _, step := range slices.Concat(stepsOn(h.name, play.Steps), stepsOn(h.name, play.Finally)) {
+			key := playStep{play.Name, step.ID}
+			ended := endedStep{run: &stepRun{execution: x, play: play, step: step, h: h}, result: logged.latest[key]}
+			if ended.result == nil {
+				continue
+			}
+			if last := lastOf[step.Action]; last != nil && last.playStep == key {
+				ended.hasFindings = len(last.findings) > 0
+				ended.isReported = ended.hasFindings || len(ended.result.Warnings) > 0
+			}
+			list = append(list, ended)
+		}
+	}
+	return list
+}
+
+// checkAgain logs what the step reports now.
+func (s *stepRun) checkAgain(ctx context.Context, hadFindings bool) {
+	s.isBeforePlay = true // No step is running, so the log has the queries in the name of the host.
+	action, err := s.newAction()
+	if err != nil {
+		return
+	}
+	defer s.recoverFromAction(&err)
+	res, err := action.Check(contract.ForRecheck(ctx), s.readOnly(s.recorder()))
+	if err != nil || ctx.Err() != nil {
+		return
+	}
+	if !hadFindings { // The playbook has no check at this point, so a mere warning must not lead to another exit code.
+		res.Findings = nil
+	}
+	s.emit(Event{
+		Kind: stepRechecked, Host: s.h.name, Play: s.play.Name, Step: s.step.ID, Action: s.step.Action,
+		Findings: res.Findings, Warnings: res.Warnings,
+	})
+}
