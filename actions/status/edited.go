@@ -1,6 +1,11 @@
 package status
 
-import "slices"
+import (
+	"slices"
+
+	"certbook/engine"
+	"certbook/internal/procedure"
+)
 
 // editedDocument returns a playbook, overlay, file of variables or inventory that was edited since the last attempt, or "".
 // 'certbook resume' would refuse the operation then. It also has the last word on a file that cannot be read here.
@@ -10,9 +15,19 @@ func (s Stopped) editedDocument() string {
 	if in == nil || s.Edited != "" {
 		return s.Edited
 	}
-	files := slices.Concat([]string{in.Playbook, r.Inventory()}, in.SiteOverlays, in.Overlays, in.Vars)
+	in = s.invocation()
+	files := slices.Concat([]string{in.Playbook, in.Inventory}, in.SiteOverlays, in.Overlays, in.Vars)
 	if i := slices.IndexFunc(files, r.IsEdited); i >= 0 {
 		return files[i]
 	}
 	return ""
+}
+
+// invocation returns the flags of the last attempt, with the files as a resume would find them now.
+func (s Stopped) invocation() *engine.Invocation {
+	in := *s.Last().Origin.Invocation
+	move := procedure.Move{From: in.Inventory, To: s.Last().Inventory(), Disk: procedure.ReadFile}
+	in.Inventory, in.Playbook = move.To, move.Find(in.Playbook)
+	in.SiteOverlays, in.Overlays, in.Vars = move.FindAll(in.SiteOverlays), move.FindAll(in.Overlays), move.FindAll(in.Vars)
+	return &in
 }

@@ -112,7 +112,7 @@ func ownerOfLock(err error, runs history.Runs) *history.Run {
 // goal returns the goal of an operation, as far as its logs tell.
 func (s Stopped) goal(scope advice.Scope) goal {
 	last := s.Last()
-	in := last.Origin.Invocation
+	in := s.invocation()
 	g := goal{operation: s.Operation, finish: s.Finish(scope), needsFix: s.hasFailed()}
 	g.goesBack = g.finish.Verb == advice.VerbRollback || backsOut(in)
 	leavesNothing := !s.Halfway && (last.Outcome == engine.OutcomeUnchanged || last.Outcome == engine.OutcomeReverted)
@@ -189,7 +189,7 @@ func (s Stopped) isHeldBack() bool {
 
 // alternativeToResume returns the rollback of the operation if that has something to restore.
 func (s Stopped) alternativeToResume(scope advice.Scope) advice.Advice {
-	in := s.Last().Origin.Invocation
+	in := s.invocation()
 	hasReplaced := slices.ContainsFunc(s.Attempts, (*history.Run).HasReplaced)
 	switch {
 	case hasReplaced:
@@ -202,7 +202,7 @@ func (s Stopped) alternativeToResume(scope advice.Scope) advice.Advice {
 
 // newRun returns the run that takes the place of an operation which cannot be resumed.
 func (s Stopped) newRun(scope advice.Scope) advice.Advice {
-	in := s.Last().Origin.Invocation
+	in := s.invocation()
 	run := again(in, scope).After(display.Message("it cannot be resumed, so start a new run"))
 	if file := s.editedDocument(); file != "" {
 		run.Text = display.Message("it cannot be resumed, because %s was edited; restore that file, or start a new run",

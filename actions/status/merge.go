@@ -47,6 +47,7 @@ func merge(known, seen Cluster, follows bool) Cluster {
 	c.memory.Sources, c.memory.files = sources, union(known.memory.files, seen.memory.files...)
 	c.memory.Log = known.memory.With(seen.memory.Log)
 	c.mergeHosts(known, seen)
+	c.settle()
 	c.Replaced = union(known.Replaced, seen.Replaced...)
 	c.Replaced = c.replacedAt(c.Checked)
 	return c

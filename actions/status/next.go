@@ -27,7 +27,8 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	if site.AsOf.After(c.memory.Site.AsOf) && site.AsOf.After(c.Checked) { // A rollout or a killed run has followed the last advice.
 		c.memory.Advised = nil
 	}
-	c.memory.Site = site
+	c.memory.Site = site.SeenFrom(c.Inventory, procedure.ReadFile)
+	c.settle()
 	c.SetUnfinished(open, flags)
 	circumstances := diagnosis.Circumstances{Scope: c.scope(), ScopeIsPartial: true}
 	if last != nil && history.KeyOf(last.Origin.Invocation) == c.key() {
@@ -58,7 +59,10 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	missesOperation := isOpen && !stored.IsForCluster && !stopped.Owns(stored.Run)
 	resumes := slices.ContainsFunc(stored.Steps, func(a advice.Advice) bool { return a.Verb == advice.VerbResume })
 	cannotResume := isOpen && (resumes || stopped.Owns(stored.Run)) && stopped.editedDocument() != ""
-	hasLostFile := slices.ContainsFunc(site.Pending, func(w procedure.Work) bool { return len(w.Gone()) > 0 })
+	hasLostFile := slices.ContainsFunc(c.memory.Site.Pending, func(w procedure.Work) bool {
+		_, gone := w.Repeated(c.today())
+		return len(gone) > 0
+	})
 	isOutdated := c.hasExpiredSinceCheck(now) || missesOperation || cannotResume || hasLostFile
 	var steps []advice.Advice
 	switch {
@@ -81,7 +85,7 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 func (c Cluster) heldBackGoal(runs history.Runs, scope advice.Scope) goal {
 	for _, work := range slices.Backward(c.memory.Site.Pending) {
 		if !work.HasFailed {
-			return pendingGoal(work, runs, scope)
+			return c.pendingGoal(work, runs, scope)
 		}
 	}
 	return goal{}

@@ -16,6 +16,7 @@ import (
 	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/internal/contract"
+	"certbook/internal/procedure"
 	"certbook/schema/advice"
 )
 
@@ -162,7 +163,7 @@ func observe(rep *engine.Report, host string, in *engine.Invocation, ended time.
 		case certs.Expiry:
 			seen.Master = identity.MasterOf(&out)
 		case certs.Proofs:
-			seen.OnlyFiles = in.Identity() == advice.CheckOnly && slices.Contains(in.Set, "verify_served=false")
+			seen.OnlyFiles = in.Identity() == advice.CheckOnly && procedure.Assigned(in.Set...)["verify_served"] == false
 		}
 	}
 	hasFailed := !rep.Run.Plan && rep.Outcome != engine.OutcomeOK && !rep.IsWaiting()

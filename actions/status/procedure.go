@@ -11,7 +11,6 @@ import (
 	"certbook/engine/history"
 	"certbook/internal/procedure"
 	"certbook/schema/advice"
-	"certbook/schema/display"
 )
 
 // The record of a cluster also has the site's procedures, and the work that is pending. Each run brings them up to date
@@ -23,7 +22,7 @@ func (s Store) Procedures(seen Cluster, runs history.Runs) (record procedure.Rec
 	stored, _ := s.records() // 'certbook status' names the files that cannot be read.
 	known, others := stored.take(seen)
 	known.visit.formerKeys = seen.Keys()
-	record = s.withFleets(known.proceduresAfter(runs), seen)
+	record = s.withFleets(known.proceduresAfter(runs), seen).SeenFrom(seen.Inventory, procedure.ReadFile)
 	hasSteps := func(c Cluster) bool {
 		return slices.ContainsFunc(c.memory.Site.Procedures, procedure.Procedure.HasSteps)
 	}
@@ -46,6 +45,7 @@ func (s Store) withFleets(record procedure.Record, c Cluster) procedure.Record {
 		for _, cluster := range clusters {
 			c.Given = cluster.Name()
 			found, _ := read(In(filepath.Join(dir, c.Given)).stem(c) + ".json") // Other clusters have no such file.
+			record.Fleet = union(record.Fleet, found.overlaysOfFleet()...)
 			if ofFleet := found.memory.Site; ofFleet.AsOf.After(record.AsOf) {
 				for _, p := range ofFleet.Procedures {
 					record = record.WithLast(p)
@@ -57,9 +57,19 @@ func (s Store) withFleets(record procedure.Record, c Cluster) procedure.Record {
 	return record
 }
 
+// overlaysOfFleet returns those that the last command had from a fleet.
+func (c Cluster) overlaysOfFleet() []string {
+	if c.memory.Fleet == nil { // Release 0.12.0 has only marked them in the procedures.
+		renewal, _ := c.memory.Site.Of(advice.Renew)
+		return renewal.OverlaysOfFleet()
+	}
+	return c.memory.Fleet
+}
+
 // proceduresAfter returns the stored procedures with what only the logs of the runs know.
 func (c Cluster) proceduresAfter(runs history.Runs) procedure.Record {
 	record := c.memory.Site
+	record.Fleet = c.overlaysOfFleet()
 	var last *history.Run
 	for _, r := range runs {
 		in := r.Origin.Invocation
@@ -94,7 +104,7 @@ func (c Cluster) proceduresAfter(runs history.Runs) procedure.Record {
 func loggedProcedure(in *engine.Invocation) procedure.Procedure {
 	settings := ScopeOf(in).SettingsFor(advice.Run(in.Identity()))
 	settings.Set = advice.Redacted(slices.DeleteFunc(settings.Set, threshold.IsSetBy))
-	return procedure.Procedure{Playbook: in.Identity(), Settings: procedure.Settings(settings), FromLog: true}
+	return procedure.Procedure{Playbook: in.Identity(), Settings: procedure.Settings(settings), Inventory: in.Inventory, FromLog: true}
 }
 
 func loggedWork(r *history.Run) procedure.Work {
@@ -102,8 +112,20 @@ func loggedWork(r *history.Run) procedure.Work {
 	work := procedure.Work{Playbook: in.Identity(), Name: r.Origin.Playbook, Limit: in.Limit, Hosts: r.Hosts, Run: r.ID}
 	work.Settings = procedure.Settings(ScopeOf(in).Settings(in.Identity()))
 	work.Set = advice.Redacted(work.Set)
-	work.Asks = procedure.AsksIn(in.Set)
-	return work
+	return work.Described(in.Inventory, procedure.ReadFile)
+}
+
+// today returns what holds for the commands that the status advises. The status compiles no playbook, so only the last
+// command can tell what one playbook takes of another.
+func (c Cluster) today() procedure.Today {
+	fit := func(playbook string, other procedure.Procedure) procedure.Settings {
+		fitting, wasAdvised := c.memory.Advised[playbook]
+		if !wasAdvised {
+			return other.Settings
+		}
+		return other.Within(fitting)
+	}
+	return procedure.Today{Disk: procedure.ReadFile, Inventory: c.Inventory, Fleet: c.memory.Site.Fleet, Fit: fit}
 }
 
 // settingsFor returns the settings with which the status advises a playbook.
@@ -111,49 +133,15 @@ func (c Cluster) settingsFor(playbook string) advice.Settings {
 	if playbook == advice.CheckOnly {
 		return advice.Settings{}
 	}
-	settings, wasAdvised := c.memory.Advised[playbook]
-	if !wasAdvised { // The status compiles no playbook, so it cannot find out which of these fit.
-		settings = c.memory.Advised[advice.Renew]
-		settings.Copy = ""
-		for _, p := range c.memory.Site.Behind(playbook) {
-			if p.Playbook != playbook {
-				p.Copy = ""
-			}
-			settings = settings.With(p.Settings)
-		}
-	}
-	return advice.Settings(settings.For(playbook))
+	return advice.Settings(c.procedures().Advise(playbook, procedure.Settings{}, c.today()))
 }
 
-// pendingGoal returns the goal of work that was held back, or has failed.
-func pendingGoal(work procedure.Work, runs history.Runs, scope advice.Scope) goal {
-	scope.Settings = func(string) advice.Settings { return advice.Settings(work.Reviewed()) }
-	i := slices.IndexFunc(runs, func(r *history.Run) bool { return r.ID == work.Run })
-	if i >= 0 && !work.HasFailed { // The log also knows its saved plan, and whether a window has held it back.
-		stopped := Stopped{Operation: runs.Operation(runs[i])}
-		return stopped.goal(scope).heldBackBy(stopped.lastReport())
+// procedures returns those of the cluster. The flags of a check stand in for a renewal that has had none.
+func (c Cluster) procedures() procedure.Record {
+	renewal, _ := c.memory.Site.Of(advice.Renew)
+	if !renewal.IsEmpty() {
+		return c.memory.Site
 	}
-	command := again(&engine.Invocation{Playbook: work.Playbook, Set: work.Set, Limit: work.Limit}, scope)
-	if work.HasFailed {
-		return goal{finish: command.After(display.Message("run %s has failed, and no later run has done its work; try again", work.Run))}
-	}
-	return goal{finish: command.After(display.Message("when nothing holds it back any more, repeat the run"))}
-}
-
-// withPending returns the next steps, followed by the pending work that they do not do.
-func (c Cluster) withPending(steps []advice.Advice, runs history.Runs, scope advice.Scope) []advice.Advice {
-	all := slices.Clone(steps)
-	for _, work := range c.memory.Site.Pending {
-		finish := pendingGoal(work, runs, scope).finish
-		isSame := func(step advice.Advice) bool { return step.Command() == finish.Command() }
-		isAdvised := work.Run == c.memory.Recommended.Run && len(steps) > 0 || slices.ContainsFunc(all, isSame)
-		followsFromFindings := work.IsRoutine() && len(work.Widens) == 0 && len(steps) > 0
-		if !isAdvised && !followsFromFindings {
-			all = append(all, finish)
-		}
-	}
-	if len(all) > len(steps) && len(c.Unfinished) == 0 {
-		all = append(all, c.command(closingCheck()).After(display.Message("or dismiss all pending work")))
-	}
-	return all
+	renewal.Settings, renewal.FromLog = c.memory.Advised[advice.Renew], true
+	return c.memory.Site.With(renewal)
 }

@@ -139,7 +139,7 @@ func (c Cluster) follows(seen Cluster) bool {
 	case !c.hasHostsOf(seen):
 		return true
 	case c.hasLastingInventory():
-		return seen.hasLastingInventory() && !seen.ByCheck
+		return seen.hasLastingInventory()
 	}
 	return seen.hasLastingInventory() || !seen.ByCheck
 }

@@ -99,13 +99,17 @@ func (s Stopped) rollbackAgain(r *history.Run, scope advice.Scope) advice.Advice
 	return command.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars})
 }
 
-// isLimited reports whether a rollback was only meant for some of the hosts that its run has changed.
+// isLimited reports whether a rollback may have been meant for only some of the hosts that its run has changed.
 func isLimited(rollback *history.Run) bool {
-	if rollback.Log == "" { // A plan has no log that could tell.
-		return true
-	}
-	whole, err := history.DirOf(rollback.Log).Rollback(rollback.Origin.Undoes)
-	return err == nil && len(strings.Split(rollback.Origin.Invocation.Limit, ",")) < len(whole.Hosts)
+	changed, chosen := changedHosts(rollback, rollback.Origin.Undoes), strings.Split(rollback.Origin.Invocation.Limit, ",")
+	return len(changed) == 0 || len(union(chosen, changed...)) > len(chosen)
+}
+
+// changedHosts returns the hosts that the run with an ID has changed. Its log is beside that of another run.
+func changedHosts(beside *history.Run, id string) []string {
+	activity, _ := history.DirOf(beside.Log).Activity(id) // If the log cannot be read, the advised command says so.
+	maps.DeleteFunc(activity.Hosts, func(_ string, h engine.HostActivity) bool { return len(h.Changes) == 0 })
+	return slices.Sorted(maps.Keys(activity.Hosts))
 }
 
 // Undo returns the command that undoes the operation, or the zero value if that would be refused.
@@ -127,9 +131,7 @@ func (s Stopped) Next(scope advice.Scope) []advice.Advice {
 
 // loggedGoal returns the goal of an operation whose error only exists as a text.
 func (s Stopped) loggedGoal(scope advice.Scope) goal {
-	in := *s.Last().Origin.Invocation
-	in.Inventory = s.Last().Inventory()
-	logged := ScopeOf(&in)
+	logged := ScopeOf(s.invocation())
 	scope.Hosts, scope.Settings = logged.Hosts, logged.Settings
 	g := s.goal(scope)
 	if byHand := s.undoByHand(); g.goesBack && !byHand.IsZero() {
@@ -153,9 +155,7 @@ func Circumstances(runs history.Runs, isOfCluster func(*engine.Invocation) bool,
 
 // hostsToCleanUp returns the hosts that the operation has changed, without those on which a later run has taken over.
 func (s Stopped) hostsToCleanUp(runs history.Runs, isOfCluster func(*engine.Invocation) bool) []string {
-	activity, _ := history.DirOf(s.Last().Log).Activity(s.Last().ID) // If the log cannot be read, resume says so.
-	maps.DeleteFunc(activity.Hosts, func(_ string, h engine.HostActivity) bool { return len(h.Changes) == 0 })
-	hosts := slices.Sorted(maps.Keys(activity.Hosts))
+	hosts := changedHosts(s.Last(), s.Last().ID)
 	for _, r := range runs[slices.Index(runs, s.Last())+1:] {
 		hasTakenOver := r.Origin.BreakLock && r.Outcome == engine.OutcomeOK
 		if hasTakenOver && isOfCluster(r.Origin.Invocation) {

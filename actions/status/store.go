@@ -62,6 +62,8 @@ type commandLine struct {
 	Settings advice.Words      `json:"settings,omitempty"` // Releases up to 0.11.0 have stored the flags of a renewal here.
 	Without  string            `json:"without,omitempty"`  // The fixes of findings leave out these hosts.
 
+	Fleet []string `json:"fleet_overlays,omitzero"` // A fleet has given the last command these overlays.
+
 	// Advised has what the site's procedures and the last command come to for each playbook that this has advised.
 	Advised map[string]procedure.Settings `json:"advised,omitempty"`
 
@@ -212,6 +214,11 @@ func read(name string) (Cluster, error) {
 	}
 	display.Learn(f.Phrases)
 	f.files, f.isGone = []string{name}, f.key().IsGone()
+	inventories := []string{f.Inventory}
+	for _, source := range f.Sources {
+		inventories = append(inventories, source.Inventory)
+	}
+	f.Site = f.Site.Upgraded(inventories, procedure.ReadFile)
 	f.Cluster.memory = f.memory
 	return f.Cluster, nil
 }

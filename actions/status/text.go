@@ -171,8 +171,7 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 // suitsTimer reports whether a timer with the flags of the last renewal may be suggested. Its overlays may be the
 // reason of a failure, and a timer has no standard input.
 func (c Cluster) suitsTimer() bool {
-	renewal, _ := c.memory.Site.Of(advice.Renew)
-	if slices.ContainsFunc(renewal.Files, func(file procedure.File) bool { return file.ByFleet }) {
+	if len(c.memory.Site.Fleet) > 0 {
 		return false // A timer of its own would bypass the waves of its fleet.
 	}
 	return c.Outcome == engine.OutcomeOK && len(c.Unfinished) == 0 && c.Inventory != "-" && !c.memory.isGone
@@ -255,6 +254,10 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	for _, next := range c.Next {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Fix(display.Line(l.Text(next)), width, 16))
 	}
+	if unused := c.memory.Site.Unused(procedure.Settings{}, c.today()); len(unused) > 0 && len(c.memory.Site.Pending) == 0 {
+		line(l.Say("note"), l.Text(display.Message("the last renewal also had %s; a new one only gets that "+
+			"from vars: or overlays: in the inventory", display.Names(unused, 0))))
+	}
 	if drop := c.commandToDrop(now); drop != "" {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("if retired"), 13),
 			display.Fix(display.Line(l.Say("drop it from the status: %s", drop)), width, 16))
@@ -300,15 +303,12 @@ func (c Cluster) clusterWarnings() (warnings []string) {
 // timerAdvice says how to install a timer that follows the procedure of the renewal.
 func (c Cluster) timerAdvice(l display.Language) string {
 	scope := c.readerScope()
-	renewal, isKnown := c.memory.Site.Of(advice.Renew)
-	if isKnown {
-		scope.Settings = func(string) advice.Settings { return advice.Settings(renewal.Reviewed()) }
+	settings := procedure.Settings(c.settingsFor(advice.Renew))
+	if c.today().Disk.AlwaysRenews(c.Inventory, settings) {
+		return l.Text(display.Message("This machine has no timer that renews certificates. None is suggested, because " +
+			"with your force, renew_before and validity it would renew every night."))
 	}
-	settings := scope.SettingsFor(advice.Run(advice.Renew))
-	unfit := union(renewal.ForGates, settings.Outdated...)
-	if mayHaveGates := (!isKnown || renewal.FromLog) && len(procedure.Settings(settings).Paths()) > 0; mayHaveGates {
-		unfit = union(unfit, settings.Set...)
-	}
+	unfit := c.procedures().UnfitForTimer(settings)
 	if len(unfit) == 0 {
 		return scope.Text(l, display.Message(NoTimer))
 	}

@@ -45,7 +45,7 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 		writeHostStates(w, rep, s)
 		list = slices.DeleteFunc(list, func(t *tally) bool { return t.label == s.Say("verified") && !s.Verbose })
 	}
-	s.table(w, lines(rep, list, mostLines, s))
+	s.table(w, append(turnedOffLines(rep, s), lines(rep, list, mostLines, s)...))
 	writeWarnings(w, Warnings(rep), s)
 	Findings(w, rep, s)
 }

@@ -26,3 +26,19 @@ func writeSkipped(w io.Writer, rep *engine.Report, s Style) {
 		fmt.Fprintf(w, "\n%s\n", display.Wrap(line, s.Width, 0))
 	}
 }
+
+// turnedOffLines names the steps that an overlay has turned off, with their hosts.
+func turnedOffLines(rep *engine.Report, s Style) []Line {
+	var off stepsWithHosts
+	for _, host := range rep.Order {
+		for _, step := range rep.Steps[host] {
+			if (engine.Event{Message: step.Reason, Disabled: step.Disabled}).TurnedOff() != "" {
+				off.add(&engine.StepReport{ID: step.ID}, host) // The overlay knows it by its id, and not by its title.
+			}
+		}
+	}
+	if len(off) == 0 {
+		return nil
+	}
+	return []Line{{s.Say("turned off"), off.text(s)}}
+}

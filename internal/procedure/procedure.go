@@ -7,12 +7,8 @@ package procedure
 
 import (
 	"cmp"
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-
-	"certbook/internal/setflag"
 )
 
 // Settings is the stored form of advice.Settings, which describes the fields. Each can be converted to the other.
@@ -29,6 +25,9 @@ type Settings struct {
 type Procedure struct {
 	Playbook string `json:"playbook"` // It names a built-in playbook, or the file of one that is no copy.
 	Settings
+	Inventory string `json:"inventory,omitempty"` // The files are found relative to it.
+
+	IsFinished bool `json:"finished,omitempty"` // The work of its last run is done, so its tickets are used up.
 
 	Files    []File   `json:"files,omitempty"`     // They include the overlays of the inventory.
 	ForGates []string `json:"for_gates,omitempty"` // Gates read these assignments of Set.
@@ -46,22 +45,9 @@ func (p Procedure) HasSteps() bool {
 	return slices.ContainsFunc(p.Files, hasSteps) || p.FromLog && len(p.Paths()) > 0
 }
 
-// Adding returns the procedure with all that a later one has.
-func (p Procedure) Adding(later Procedure) Procedure {
-	files, lacking := slices.Clone(later.Files), later.Lacks(p.Files)
-	for _, file := range p.Files {
-		isSameFile := func(other File) bool { return other.Path == file.Path }
-		switch {
-		case slices.ContainsFunc(lacking, isSameFile) || !later.Has(file):
-			files = slices.DeleteFunc(files, isSameFile)
-			files = append(files, file)
-		case !slices.Contains(later.Paths(), file.Path):
-			p.Settings = p.Without(file.Path)
-		}
-	}
-	p.Settings, p.Files = p.With(later.Settings), files
-	p.ForGates = mergeAssignments(p.ForGates, later.ForGates)
-	return p
+// OverlaysOfFleet returns those that a fleet has named for the cluster.
+func (p Procedure) OverlaysOfFleet() []string {
+	return pathsOf(only(p.Files, func(f File) bool { return f.ByFleet }))
 }
 
 // Paths returns the files that the settings name.
@@ -85,59 +71,28 @@ func (s Settings) With(later Settings) Settings {
 	}
 }
 
-// Reviewed returns the settings with all that cannot be repeated any more in Outdated: the files that are gone, and the
-// variables whose values were not stored.
-func (s Settings) Reviewed() Settings {
-	isUsable := func(assignment string) bool {
-		return !slices.Contains(s.Outdated, assignment) && !setflag.IsRedacted(assignment)
-	}
-	s.Outdated = slices.Concat(s.Gone(), slices.DeleteFunc(slices.Clone(s.Set), isUsable))
-	return s
-}
-
-// For returns the settings as they are advised for a playbook. Nothing may hold up a recovery, so its command is always
-// shown, without the files that are gone.
-func (s Settings) For(playbook string) Settings {
-	if playbook != "recover" {
-		return s.Reviewed()
-	}
-	s.Outdated = nil
-	if gone := s.Gone(); len(gone) > 0 {
-		return s.Without(append(gone, s.Set...)...) // Those files may have declared the variables.
-	}
-	return s
-}
-
-// Gone returns the files that no longer exist.
-func (s Settings) Gone() []string { return slices.DeleteFunc(s.Paths(), exists) }
-
 // Without returns the settings without some files and assignments.
 func (s Settings) Without(unwanted ...string) Settings {
 	s.Overlays = without(s.Overlays, unwanted...)
 	s.Vars = without(s.Vars, unwanted...)
 	s.Set = without(s.Set, unwanted...)
+	s.Outdated = without(s.Outdated, unwanted...)
 	if slices.Contains(unwanted, s.Copy) {
 		s.Copy = ""
 	}
 	return s
 }
 
-// NameIn returns the name of the variable in NAME=VALUE.
-func NameIn(assignment string) string {
-	name, _, _ := strings.Cut(assignment, "=")
-	return name
+// Within returns the settings with only those files and variables that some others have too.
+func (s Settings) Within(others Settings) Settings {
+	s.Set = only(s.Set, func(assignment string) bool { return hasVariable(others.Set, assignment) })
+	return s.Without(without(s.Paths(), others.Paths()...)...)
 }
 
 // Absolute returns the path by which a procedure knows a file.
 func Absolute(file string) string {
 	absolute, _ := filepath.Abs(file) // It only fails without a working directory.
 	return cmp.Or(absolute, file)
-}
-
-// exists reports whether a later command can read a file. That is not so for a pipe, such as /dev/stdin.
-func exists(file string) bool {
-	info, err := os.Stat(file)
-	return os.IsPermission(err) || err == nil && info.Mode().IsRegular()
 }
 
 // hasVariable reports whether some assignments give any value to the variable of another one.
@@ -163,9 +118,4 @@ func mergeFiles(earlier, later []string) []string {
 		next = max(next, at+1)
 	}
 	return merged
-}
-
-// without returns a new list that lacks some items.
-func without(list []string, unwanted ...string) []string {
-	return slices.DeleteFunc(slices.Clone(list), func(item string) bool { return slices.Contains(unwanted, item) })
 }

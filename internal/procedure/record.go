@@ -12,6 +12,8 @@ type Record struct {
 
 	Pending []Work    `json:"pending,omitempty"`
 	AsOf    time.Time `json:"as_of,omitzero"` // The record includes the runs that have started before this time.
+
+	Fleet []string `json:"-"` // A fleet has last given the cluster these overlays. The status stores them itself.
 }
 
 // Of returns the procedure of a built-in playbook, which is empty if that was never used.
@@ -60,19 +62,68 @@ func (r Record) With(p Procedure) Record {
 	return r
 }
 
-// Waiving returns the record without the steps that the user has gone on without, so that no run names them again.
+// Run is how a command has ended that could have changed the cluster.
+type Run struct {
+	Procedure
+	HasChanged bool // It has got as far as a change.
+	IsHeldBack bool
+	HasFailed  bool
+	IsRepair   bool // A repair has variables of its own, and cannot run a copy.
+}
+
+// After returns the record after a run. Only a run that goes on without a part of the procedure, after its warning,
+// drops that part. Any other run can only add the site's steps to it.
+func (r Record) After(run Run, today Today) Record {
+	lacking := r.Lacking(run.Procedure, today.Disk)
+	known, isKnown := r.Of(run.Playbook)
+	if run.HasChanged {
+		r = r.waiving(lacking)
+	}
+	switch {
+	case run.IsRepair && (!known.IsEmpty() || !run.HasSteps()):
+		return r
+	case run.HasChanged, run.IsHeldBack && len(lacking) == 0:
+		return r.WithLast(run.Procedure)
+	case run.HasFailed && !run.HasSteps():
+		return r
+	case !isKnown:
+		return r.With(run.Procedure)
+	}
+	return r.With(known.adding(run.Procedure, lacking, today))
+}
+
+// adding returns the procedure with the site's steps that a later one has. That one lacks some files.
+func (p Procedure) adding(later Procedure, lacking []File, today Today) Procedure {
+	fitting := later.Restoring(lacking, today.Disk)
+	if displacesSteps := len(fitting.Paths()) < len(later.Paths()); displacesSteps {
+		return p
+	}
+	isLacked := func(f File) bool { return slices.Contains(pathsOf(lacking), f.Path) }
+	isReplaced := func(f File) bool {
+		return len(f.Steps) > 0 && !isLacked(f) && !slices.ContainsFunc(f.Steps, Step.isOff)
+	}
+	p.Settings = p.Without(without(pathsOf(only(p.Files, isReplaced)), later.Paths()...)...)
+	added := today.take(later, Settings{}, "")
+	added.Outdated = nil
+	p.Settings = p.With(added)
+	p.Files = append(except(later.Files, isLacked), only(p.Files, isLacked)...)
+	p.ForGates = mergeAssignments(p.ForGates, later.ForGates)
+	return p
+}
+
+// waiving returns the record without the steps that the user has gone on without, so that no run names them again.
 // A step that only fits its own playbook stays, because a run of another one could not have had it.
-func (r Record) Waiving(lacking []File) Record {
-	isWaived := func(step Step) bool {
-		_, isLacking := Procedure{Files: lacking}.find(step)
-		return isLacking && step.At != ""
-	}
-	r.Procedures = slices.Clone(r.Procedures)
-	for i, p := range r.Procedures {
-		r.Procedures[i].Files = slices.Clone(p.Files)
-		for k, file := range p.Files {
-			r.Procedures[i].Files[k].Steps = slices.DeleteFunc(slices.Clone(file.Steps), isWaived)
+func (r Record) waiving(lacking []File) Record {
+	isAtHookPoint := func(step Step) bool { return step.At != "" }
+	waive := func(file File) File {
+		if slices.Contains(pathsOf(lacking), file.Path) {
+			file.Steps = except(file.Steps, isAtHookPoint)
 		}
+		return file
 	}
+	r.Procedures = mapped(r.Procedures, func(p Procedure) Procedure {
+		p.Files = mapped(p.Files, waive)
+		return p
+	})
 	return r
 }

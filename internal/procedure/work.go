@@ -3,14 +3,17 @@ package procedure
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 // Work is what one command was to do. If that was held back, or has failed and left nothing to resume, it stays pending
-// until a run does the same work.
+// until a run does the same work, or the hosts show that it is done.
 type Work struct {
 	Playbook string `json:"playbook"` // It is as in [Procedure].
 	Name     string `json:"name"`     // The playbook gives itself this name.
 	Settings        // They include the variables that only last for this work.
+
+	Inventory string `json:"inventory,omitempty"` // The files are found relative to it.
 
 	Limit string   `json:"limit,omitempty"`
 	Hosts []string `json:"hosts,omitempty"` // It is still to be done on these.
@@ -18,21 +21,41 @@ type Work struct {
 	Asks   []string `json:"asks,omitempty"`   // These assignments ask for a change that is not due, such as add_sans.
 	Widens []string `json:"widens,omitempty"` // Without these assignments, a timer may find nothing due.
 
+	// These are its values of renew_before, validity and names.
+	Before   time.Duration `json:"before,omitempty"`
+	Validity time.Duration `json:"validity,omitempty"`
+	Names    []string      `json:"names,omitempty"`
+
 	Run       string `json:"run,omitempty"` // It is the ID of the run, which may have no log.
 	HasFailed bool   `json:"failed,omitempty"`
 }
 
-// AsksIn returns those assignments that ask for a change which is not due.
-func AsksIn(assignments []string) []string {
-	return slices.DeleteFunc(slices.Clone(assignments), func(assignment string) bool {
-		return assignment != "force=true" && !slices.Contains([]string{"add_sans", "remove_sans"}, NameIn(assignment))
-	})
+// Described returns the work with what its variables ask for, wherever they are written.
+func (w Work) Described(inventory string, disk Disk) Work {
+	vars := disk.variablesWith(inventory, w.Settings)
+	w.Inventory = inventory
+	w.Asks = disk.variablesWith("", w.Settings).asks() // Every run does what the inventory asks for.
+	w.Before, w.Validity, w.Names = vars.threshold(), vars.duration("validity"), without(vars.list("names"), "all")
+	return w
+}
+
+// Repeated returns the settings of the command that finishes the work, and the files that it has lost.
+func (w Work) Repeated(today Today) (_ Settings, gone []string) {
+	s := w.Settings
+	if strings.Contains(w.Playbook, "/") { // The command names the user's own playbook where it is now.
+		s.Copy = w.Playbook
+	}
+	if gone = only(s.Paths(), today.Disk.lacks); len(gone) > 0 {
+		s = today.dropping(s, gone...)
+	}
+	return Procedure{Settings: s}.hidingTickets(), gone
 }
 
 // IsRoutine reports whether the work only renews or restores what a check finds due or damaged.
-func (w Work) IsRoutine() bool {
-	routines := []string{"renew", "recover", "restore-ca", "classic"}
-	return slices.Contains(routines, w.Playbook) && len(w.Asks) == 0
+func (w Work) IsRoutine() bool { return renews(w.Playbook) && len(w.Asks) == 0 }
+
+func renews(playbook string) bool {
+	return slices.Contains([]string{"renew", "recover", "restore-ca", "classic"}, playbook)
 }
 
 // includes reports whether the work does on its hosts all that an earlier one was to do.
@@ -43,14 +66,12 @@ func (w Work) includes(earlier Work) bool {
 		}
 		return !slices.ContainsFunc(w.Asks, func(own string) bool { return len(without(wordsOf(asked), wordsOf(own)...)) == 0 })
 	}
-	wasMoved := w.Name == earlier.Name && strings.Contains(earlier.Playbook, ".") && !exists(earlier.Playbook)
+	wasMoved := w.Name == earlier.Name && strings.Contains(earlier.Playbook, ".") && Disk(ReadFile).lacks(earlier.Playbook)
 	isSamePlaybook := w.Playbook == earlier.Playbook || wasMoved
-	return isSamePlaybook && !slices.ContainsFunc(earlier.Asks, isLacked) || w.IsRoutine() && earlier.IsRoutine()
-}
-
-// wordsOf returns the name and the values in an assignment such as add_sans=[a, "b"].
-func wordsOf(assignment string) []string {
-	return strings.FieldsFunc(assignment, func(c rune) bool { return strings.ContainsRune(`=[], "'`, c) })
+	if w.Before < earlier.Before && len(w.Asks) == 0 { // Only the hosts can tell whether it has renewed enough.
+		return false
+	}
+	return isSamePlaybook && !slices.ContainsFunc(earlier.Asks, isLacked)
 }
 
 // seesAllOf reports whether the work has the files and variables that may have made an earlier one due.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"certbook/engine"
+	"certbook/internal/procedure"
 	"certbook/playbooks/internal/documents"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema"
@@ -49,6 +50,7 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 		Load:       c.loadQuietly,
 		Seen:       c.seen.Load,
 		BreakLock:  o.BreakLock,
+		IsOfFleet:  o.AnyVariables || o.Fleet != "",
 
 		EarlierRuns:       c.runsBeforeThis,
 		InventoryOverlays: mapped(inventory.Overlays, schema.Text.Path),
@@ -139,10 +141,13 @@ func (j *Job) RepeatFlags() []string {
 	return scope.Complete(advice.Run(j.origin.Invocation.Identity())).Flags.List()
 }
 
-// SuitsTimer reports whether a timer may repeat the flags of the job. It may not if a gate reads a variable of --set,
-// such as a ticket, which would pass or hold back every later run.
+// SuitsTimer reports whether a timer may repeat the flags of the job. It may not if it would renew every night, or if a
+// gate reads a variable of --set, such as a ticket, which would pass or hold back every later run.
 func (j *Job) SuitsTimer() bool {
-	return len(advice.LastingFor(j.origin.Invocation.Identity(), j.docs.SetForGates(), advice.ForCluster)) == 0
+	in := j.origin.Invocation
+	repeated := procedure.Settings(j.Scope().SettingsFor(advice.Run(in.Identity())))
+	tickets := advice.LastingFor(in.Identity(), j.docs.SetForGates(), advice.ForCluster)
+	return len(tickets) == 0 && !procedure.Disk(procedure.ReadFile).AlwaysRenews(in.Inventory, repeated)
 }
 
 // Diagnose adds to the result of a check what this machine knows: the user's own kubeconfig, and the operation that
@@ -151,6 +156,7 @@ func (j *Job) SuitsTimer() bool {
 func (j *Job) Diagnose(check *Result) {
 	runs := j.cluster.allRuns()
 	j.adviserOf(check).DiagnoseCheck(check.Report, runs)
+	j.cluster.noticeOnce(j.adviser().Unused(check.Report)...)
 	host, _ := firstChecked(check.Report)
 	isOfFleet := j.cluster.opt.AnyVariables                   // A fleet keeps a status of its own.
 	hasOverlaysOfFleet := len(j.cluster.opt.SiteOverlays) > 0 // A command for this cluster alone has to find them.

@@ -10,6 +10,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/procedure"
 	"certbook/schema"
 	"certbook/schema/display"
 	"certbook/schema/foreign"
@@ -105,7 +106,7 @@ func (o *Options) useHostsOf(run *history.Run) error {
 		o.Inventory, o.MoreInventories = in.Inventory, in.MoreInventories
 	}
 	o.Masters, o.Workers, o.Etcd, o.AnsibleConfig = in.Masters, in.Workers, in.Etcd, cmp.Or(o.AnsibleConfig, in.AnsibleConfig)
-	o.Root, o.Name, o.SiteOverlays = cmp.Or(in.Root, "/"), cmp.Or(in.Cluster, o.Name), in.SiteOverlays
+	o.Root, o.Name, o.SiteOverlays = cmp.Or(in.Root, "/"), cmp.Or(in.Cluster, o.Name), o.moveFrom(in).FindAll(in.SiteOverlays)
 	if slices.Contains(o.Inventories(), foreign.Stdin) && !given {
 		return display.Errorf("run %s read its inventory from standard input; pipe it in again, with -i -", run.ID)
 	}
@@ -118,10 +119,22 @@ func (o *Options) useHostsOf(run *history.Run) error {
 }
 
 // Repeat sets the documents to those of an earlier run or plan, except the inventory and Exchange
-// if they were given now.
+// if they were given now. The other files are found relative to the inventory.
 func (o *Options) Repeat(run *history.Run) error {
 	in := run.Origin.Invocation
-	o.Overlays, o.Vars, o.Set, o.Limit = in.Overlays, in.Vars, in.Set, in.Limit
+	move := o.moveFrom(in)
+	o.Overlays, o.Vars, o.Set, o.Limit = move.FindAll(in.Overlays), move.FindAll(in.Vars), in.Set, in.Limit
 	o.Exchange = cmp.Or(o.Exchange, in.Exchange)
 	return o.useHostsOf(run)
+}
+
+// moveFrom finds the files of an earlier run from the inventory of the options.
+func (o *Options) moveFrom(earlier *engine.Invocation) procedure.Move {
+	present, _ := o.absoluteInvocation("") // It only fails if the current directory is gone.
+	return procedure.Move{From: earlier.Inventory, To: present.Inventory, Disk: procedure.ReadFile}
+}
+
+// playbookOf returns the playbook of an earlier run, as it is found from the inventory of the options.
+func (o *Options) playbookOf(run *history.Run) string {
+	return o.moveFrom(run.Origin.Invocation).Find(run.Origin.Invocation.Playbook)
 }

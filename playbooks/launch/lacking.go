@@ -15,7 +15,14 @@ func (j *Job) Lacks(plan *Result) []string {
 	if plan.Outcome == NotDue {
 		return nil
 	}
-	return j.adviser().Lacks()
+	return j.lacks()
+}
+
+// lacks prints the notes on the steps that no advised command would have either, and returns the warnings.
+func (j *Job) lacks() []string {
+	warnings, notes := j.adviser().Lacks()
+	j.cluster.noticeOnce(notes...)
+	return warnings
 }
 
 // warnOfLacking gives a run that is about to begin the warnings of [Job.Lacks], for its log and its summary.
@@ -30,9 +37,6 @@ func (j *Job) warnOfLacking(ctx context.Context, m mode, ctl Control) {
 		}
 	}
 	warnings := j.Lacks(plan)
-	if j.origin.Undoes != "" { // It is too late to advise another rollback, which would find nothing left to restore.
-		warnings = warnings[:min(1, len(warnings))]
-	}
 	*m.warnings = append(*m.warnings, warnings...)
 	if wasNotAsked := j.options(m).Yes; wasNotAsked {
 		j.warn(warnings...)
@@ -43,7 +47,7 @@ func (j *Job) warnOfLacking(ctx context.Context, m mode, ctl Control) {
 func (r *repair) warnOfLacking(steps []proposal) {
 	for _, step := range steps {
 		if step.Advice.Verb == advice.VerbRun {
-			step.job.warn(step.job.adviser().Lacks()...)
+			step.job.warn(step.job.lacks()...)
 		}
 	}
 }

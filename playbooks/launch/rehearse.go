@@ -42,7 +42,7 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 	if r.Outcome == Interrupted {
 		return nil, ErrInterrupted
 	}
-	j.warn(j.adviser().Lacks()...)
+	j.warn(j.lacks()...)
 	var errs []error
 	if r.Outcome != Waiting { // for an external CA, which is how it should be
 		errs = append(errs, r.Err)

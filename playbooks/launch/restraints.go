@@ -31,7 +31,7 @@ func (j *Job) loadRestraints(playbook string, scope advice.Scope) *documents.Res
 	if !j.docs.HasSettings() && procedure.Settings(settings).IsEmpty() {
 		return nil
 	}
-	o.Overlays, o.Vars, o.Set = settings.Overlays, settings.Vars, settings.Set
+	o.Overlays, o.Vars, o.Set = settings.Overlays, settings.Vars, procedure.Settings(settings).Without(settings.Outdated...).Set
 	o.Limit = ""
 	o.Notices = io.Discard
 	docs, err := j.cluster.with(o).loadDocuments(context.Background(), playbook) // The inventory has been read, so nothing waits.

@@ -11,6 +11,7 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/procedure"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema/display"
 )
@@ -35,7 +36,7 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	if err := o.Repeat(run); err != nil {
 		return nil, err
 	}
-	j, err := c.with(o).Load(ctx, run.Origin.Invocation.Playbook)
+	j, err := c.with(o).Load(ctx, o.playbookOf(run))
 	if err != nil {
 		return nil, nextstep.WithMissedCleanup(err, past)
 	}
@@ -63,7 +64,7 @@ func (c *Cluster) lastStopped(ctx context.Context) string {
 }
 
 // withMovedInventory returns the flags of an earlier run. If its inventory no longer exists, or may lead to another
-// cluster by now, they have the present one.
+// cluster by now, they have the present one, and its files.
 func withMovedInventory(run *history.Run, present *engine.Invocation) *engine.Invocation {
 	earlier := run.Origin.Invocation
 	isOutdated := history.KeyOf(earlier).IsGone() || run.IsEdited(earlier.Inventory)
@@ -72,6 +73,9 @@ func withMovedInventory(run *history.Run, present *engine.Invocation) *engine.In
 	}
 	moved := *earlier
 	moved.Inventory, moved.MoreInventories = present.Inventory, present.MoreInventories
+	move := procedure.Move{From: earlier.Inventory, To: present.Inventory, Disk: procedure.ReadFile}
+	moved.Playbook, moved.SiteOverlays = move.Find(earlier.Playbook), move.FindAll(earlier.SiteOverlays)
+	moved.Overlays, moved.Vars = move.FindAll(earlier.Overlays), move.FindAll(earlier.Vars)
 	return &moved
 }
 

@@ -11,8 +11,10 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/procedure"
 	"certbook/internal/setflag"
 	"certbook/playbooks/internal/rollback"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -51,8 +53,16 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	j.origin.Undoes = past.Run.ID
 	j.docs = j.docs.Inheriting("renew_before", then).Inheriting("restart_anyway", then)
 	j.docs = j.docs.WithVariables(rollback.Variables(c.runs(), past, j.docs.Inventory)).InheritingForHooks(then)
-	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, undo: c.undo(ctx, past)}
+	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, undo: c.undo(ctx, past), rollbackFlags: c.opt.rollbackFlags()}
 	return j, nil
+}
+
+// rollbackFlags returns the flags that say what a rollback does, with a space before each.
+func (o *Options) rollbackFlags() string {
+	in, _ := o.absoluteInvocation("") // It only fails if the current directory is gone.
+	command := advice.Advice{Verb: advice.VerbRollback, Limit: in.Limit}
+	command = command.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set})
+	return strings.TrimPrefix(string(advice.Join(command.Arguments()...)), string(advice.VerbRollback))
 }
 
 // limitTo returns Limit, narrowed to the hosts that the run changed.
@@ -79,10 +89,10 @@ func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, er
 		return nil, err
 	}
 	o.Overlays = slices.Concat(o.Overlays, c.opt.Overlays)
-	given := slices.DeleteFunc(slices.Clone(c.opt.Set), func(set string) bool { return set == "force=true" }) // No stage can be forced.
+	given := slices.DeleteFunc(slices.Clone(c.opt.Set), func(set string) bool { return procedure.Assigned(set).Forces() }) // No stage can be forced.
 	o.Set = slices.Concat(o.Set, given, []string{rollback.StageBack})
 	o.Limit = cmp.Or(c.opt.Limit, o.Limit)
-	j, err := c.with(o).Load(ctx, past.Run.Origin.Invocation.Playbook)
+	j, err := c.with(o).Load(ctx, o.playbookOf(past.Run))
 	if err != nil {
 		return nil, err
 	}
@@ -91,6 +101,8 @@ func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, er
 		owns:     past.Owns,
 		rotation: rollback.RotationOf(past.Run, past.Done.Activity()),
 		undo:     c.undo(ctx, past), // The run may have left a host drained.
+
+		rollbackFlags: c.opt.rollbackFlags(),
 	}
 	return j, nil
 }
@@ -127,7 +139,7 @@ func (c *Cluster) planOf(ctx context.Context, run *history.Run) (*engine.Plan, e
 		return nil, err
 	}
 	c = c.with(o)
-	docs, err := c.loadDocuments(ctx, in.Playbook)
+	docs, err := c.loadDocuments(ctx, o.playbookOf(run))
 	if err != nil {
 		return nil, err
 	}

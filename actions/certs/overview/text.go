@@ -138,7 +138,7 @@ func (o Overview) writeFindings(w io.Writer, s report.Style, findings []note, mo
 	}
 	for _, n := range first(findings, most) {
 		cure := o.Text(n.Cure)
-		if fix := n.Advised(); isPlainRenewal(fix) {
+		if fix := n.Advised(); isPlainRenewal(fix) && fix.Outdated == "" {
 			cure = command(append([]string{"run"}, renewalArguments(fix)...)...)
 		}
 		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(n.text(o), s.Width-2, 4), display.Fix(display.Line(cure), s.Width, 6))

@@ -56,17 +56,15 @@ func TestRunNoticesWhatItLacks(t *testing.T) {
 	require.Equal(t, 2, strings.Count(r.says(0, ours+" --yes --set text=d"), lacking), "at the start and in the summary")
 }
 
-func TestAnotherRollbackIsOnlyAdvisedBeforeTheQuestion(t *testing.T) {
+func TestRollbackOnlyNotesTheHooksThatItLacks(t *testing.T) {
 	r := siteWithProcedure(t)
 	r.write("ours.yaml", strings.Replace(asRenewal, "}}]}", "}}, {place: after_host}]}", 1))
 	r.write("gate.yaml", `{version: 1, insert: [{at: after_host, steps: [{id: smoke, action: run-command, with: {argv: [echo], harmless: true}}]}]}`)
 	run := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(r.says(0, ours+" --yes -f gate.yaml --set text=b"))
 
 	_, asked := r.answer("rollback "+run, "yes")
-	require.Regexp(t, `certbook rollback \S+ -f \S+gate.yaml -i \S+canary.yaml.*\nRun this plan\?`, asked)
-	logged := r.says(0, "audit show -o json")
-	require.Contains(t, logged, "lacks gates or hooks")
-	require.NotContains(t, logged, "this command instead")
+	require.Contains(t, asked, "note: this run goes without these steps of the cluster's last run: smoke (")
+	require.NotContains(t, asked, "lacks gates or hooks")
 }
 
 func TestEditedOrMovedOverlayIsNotLacked(t *testing.T) {
@@ -75,7 +73,7 @@ func TestEditedOrMovedOverlayIsNotLacked(t *testing.T) {
 	require.NotContains(t, r.says(0, ours+" --yes -f gate.yaml --set text=b"), "lacks")
 
 	require.NoError(t, os.Rename(r.path("gate.yaml"), r.path("moved.yaml")))
-	require.NotContains(t, r.says(0, "status"), "certbook install-timer")
+	require.Regexp(t, `(?s)gate.yaml \(not found\).*certbook install-timer \S+ours.yaml -i \S+ --set text=b'`, r.says(0, "status"))
 	require.NotContains(t, r.says(0, ours+" --yes -f moved.yaml"), "lacks")
 	require.Regexp(t, `certbook install-timer \S+ours.yaml .* -f \S+moved.yaml'`, r.says(0, "status"))
 }
@@ -139,4 +137,22 @@ func TestRolloutNoticesWhatItLacks(t *testing.T) {
 	require.Regexp(t, `to run with those steps: certbook fleet run fleet.yaml \S+ours.yaml -f \S+gate.yaml\n`, plan)
 	require.Equal(t, 1, strings.Count(plan, "certbook fleet run"))
 	require.Contains(t, r.says(0, "plan ours.yaml -i production.yaml"), lacking, "a command for one cluster knows its fleet")
+}
+
+func TestStepThatWasTurnedOffIsNamedAndNotRemembered(t *testing.T) {
+	r := siteWithProcedure(t)
+	r.write("incident.yaml", "{version: 1, steps: [{id: hold, off: incident}]}")
+	require.Regexp(t, `turned off +hold on m1`, r.says(0, ours+" --yes -f gate.yaml -f incident.yaml --set text=b"))
+	status := r.says(0, "status")
+	require.Regexp(t, `the last renewal also had \S+incident.yaml`, status)
+	require.Regexp(t, `certbook install-timer .*gate.yaml --set text=b'`, status)
+}
+
+func TestAdviceKeepsTheLimitOfARollback(t *testing.T) {
+	r := siteWithProcedure(t)
+	r.write("tell.yaml", "{version: 1, name: tell, plays: [{name: a, hosts: all, steps: [{id: tell, action: run-command, with: {argv: [echo]}}]}]}")
+	run := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(r.says(0, "run tell.yaml -i canary.yaml --yes"))
+	said := r.says(5, "rollback --yes --limit m2 "+run) + r.says(3, "status")
+	require.Contains(t, said, "--done")
+	require.Equal(t, strings.Count(said, "--done"), strings.Count(said, "--done m2/tell --limit m2"), said)
 }

@@ -55,6 +55,7 @@ type Adviser struct {
 	SiteFiles func() []procedure.File // It returns those of Docs, which it only works out once.
 	Seen      func() *engine.Report   // It returns the last report about the hosts, or nil.
 	BreakLock bool
+	IsOfFleet bool // The command has read the file of a fleet, and so knows the overlays that it names today.
 
 	EarlierRuns func() history.Runs
 }
@@ -183,10 +184,12 @@ func (a Adviser) Status(end Ending) status.Cluster {
 	// Before the first rollout, a fleet's check is the only command that knows the cluster's overlays.
 	introducesFleet := !isRun && len(record.Procedures) == 0 && len(a.Origin.Invocation.SiteOverlays) > 0
 	if introducesFleet {
-		record = record.With(procedure.Procedure{Playbook: advice.Renew, Settings: a.typedSettings(advice.Renew, a.Origin.Invocation), Files: a.SiteFiles()})
+		record = record.With(procedure.Procedure{Playbook: advice.Renew, Inventory: a.Origin.Invocation.Inventory, Files: a.SiteFiles()})
 		found.Remember(record)
 	}
-	scope := a.storedScope(record)
+	scope := a.scope(a.Origin.Invocation, func(playbook string) procedure.Settings {
+		return a.advisedSettings(playbook, record, a.Origin.Invocation)
+	})
 	var next []advice.Advice
 	if end.NeedsAdvice {
 		next = found.Recommend(end.Report, a.Origin, end.Runs, scope)
@@ -196,22 +199,6 @@ func (a Adviser) Status(end Ending) status.Cluster {
 	}
 	found.Diagnose(status.Circumstances(nil, found.Keys().Has, a.withLeftOut(scope, end.Report)))
 	return found
-}
-
-// storedScope returns the scope of the advice that the status keeps. The flags of a check or of an unrelated playbook
-// only stand in for a procedure that is not known yet.
-func (a Adviser) storedScope(record procedure.Record) advice.Scope {
-	in := a.Origin.Invocation
-	return a.scope(in, func(playbook string) procedure.Settings {
-		settings := a.advisedSettings(playbook, record, in)
-		if playbook == in.Identity() || procedure.HasProcedure(in.BasedOn) || !procedure.HasProcedure(playbook) {
-			return settings
-		}
-		if remembered := a.followed(playbook, record, procedure.Settings{}); !remembered.IsEmpty() {
-			return remembered
-		}
-		return settings
-	})
 }
 
 // found returns the result of a run, with the hosts as the check after it has found them.

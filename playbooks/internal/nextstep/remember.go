@@ -12,34 +12,20 @@ import (
 
 // This file decides what the end of a run means for the procedures of its cluster, and for the work that is pending.
 
-// withProcedure returns the record after a run, or after the dry run of a timer or a rollout. Only a run that goes on
-// without a part of the procedure, after its warning, drops that part. Any other run can only add to it.
+// withProcedure returns the record after a run, or after the dry run of a timer or a rollout.
 func (a Adviser) withProcedure(record procedure.Record, rep *engine.Report) procedure.Record {
 	if !procedure.HasProcedure(a.Origin.Invocation.BasedOn) || a.Origin.Undoes != "" {
 		return record
 	}
-	present, lacking := a.present(), a.lacking(record)
-	known, _ := record.Of(present.Playbook)
-	hasChanged, isHeldBack := hasChangedHosts(rep), len(rep.Holds()) > 0
-	if hasChanged {
-		record = record.Waiving(lacking)
+	run := procedure.Run{
+		Procedure:  a.present(),
+		HasChanged: hasChangedHosts(rep),
+		IsHeldBack: len(rep.Holds()) > 0,
+		HasFailed:  rep.Outcome != engine.OutcomeOK,
+		IsRepair:   a.Origin.Repair.HasCommand(),
 	}
-	isRepair := a.Origin.Repair.HasCommand() // It has variables of its own, and cannot run a copy.
-	hasOnlyFailed := rep.Outcome != engine.OutcomeOK && !hasChanged && !isHeldBack
-	switch {
-	case isRepair && !known.IsEmpty(), (isRepair || hasOnlyFailed) && !present.HasSteps():
-		return record
-	case hasChanged, isHeldBack && len(lacking) == 0:
-		if !a.leavesWork(rep) { // A ticket was given for this work, and not for the next.
-			present.Outdated = present.ForGates
-		}
-		return record.WithLast(present)
-	}
-	both := known.Adding(present)
-	if len(both.Paths()) > len(present.Paths()) && !a.fits(both.Playbook, both.Settings) {
-		return record
-	}
-	return record.With(both)
+	run.IsFinished = !a.leavesWork(rep)
+	return record.After(run, a.today(record))
 }
 
 // hasChangedHosts reports whether a run has got as far as a change, even if that was rolled back.
@@ -99,8 +85,8 @@ func (a Adviser) work(record procedure.Record, rep *engine.Report) procedure.Wor
 	if len(rep.Holds()) > 0 || rep.Outcome != engine.OutcomeOK { // The command that repeats it must not lack anything.
 		work.Settings = a.advisedSettings(work.Playbook, record, in)
 	}
-	work.Set, work.Asks = advice.Redacted(work.Set), procedure.AsksIn(in.Set)
+	work.Set = advice.Redacted(work.Set)
 	isOfSite := func(assignment string) bool { return !playbooks.Declares(procedure.NameIn(assignment)) }
 	work.Widens = slices.DeleteFunc(advice.LastingFor(work.Playbook, work.Set, advice.ForCluster), isOfSite)
-	return work
+	return work.Described(in.Inventory, procedure.ReadFile)
 }

@@ -1,17 +1,14 @@
 package nextstep
 
 import (
-	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/internal/procedure"
 	"certbook/playbooks"
 	"certbook/playbooks/internal/documents"
-	"certbook/schema"
 	"certbook/schema/advice"
 )
 
@@ -30,69 +27,54 @@ func (a Adviser) typedSettings(playbook string, in *engine.Invocation) procedure
 	return a.fitted(playbook, own)
 }
 
-// fitted returns what a playbook takes of the settings of a procedure. Its own playbook takes all of them.
+// fitted returns what a playbook takes of the settings of a procedure. Its own playbook takes all of them, and another
+// built-in one as many files as it compiles with. A hook may read a step or a variable that only one playbook has.
 func (a Adviser) fitted(playbook string, p procedure.Procedure) procedure.Settings {
 	if playbook == p.Playbook {
 		return p.Settings
 	}
+	if !isBuiltIn(playbook) {
+		return procedure.Settings{}
+	}
 	p.Copy = ""
 	p.Set = advice.LastingFor(p.Playbook, p.Set, advice.ForCluster, advice.ForWork, advice.Permission)
-	if len(p.Gone()) > 0 && len(p.Files) > 0 { // Nobody can tell what would fit.
-		return p.Settings
+	without := func(files []string) procedure.Settings { return a.withUsedVariables(playbook, p.Without(files...)) }
+	fitsWithout := func(files []string) bool { return a.Load(playbook, advice.Settings(without(files))) != nil }
+
+	// The files are first tried together, because the steps of one may need the variables of another.
+	if len(p.Paths()) == 0 || fitsWithout(nil) {
+		return without(nil)
 	}
-	inherited := a.inheritedSettings(playbook, p.Settings)
-	inherited.Outdated = p.Outdated
-	return inherited
+	useless := slices.DeleteFunc(slices.Clone(p.Overlays), fitsOtherPlaybooks)
+	unfit := p.Paths()
+	if fitsWithout(useless) || !fitsWithout(unfit) { // Then the other files are not the problem.
+		return without(useless)
+	}
+	for _, file := range p.Paths() { // One file that does not fit must not take the others with it.
+		if fewer := slices.DeleteFunc(slices.Clone(unfit), func(other string) bool { return other == file }); fitsWithout(fewer) {
+			unfit = fewer
+		}
+	}
+	return without(unfit)
+}
+
+// withUsedVariables returns the settings with only those assignments that a built-in playbook or its overlays use.
+func (a Adviser) withUsedVariables(playbook string, s procedure.Settings) procedure.Settings {
+	s.Set = slices.DeleteFunc(slices.Clone(s.Set), func(assignment string) bool {
+		book, _ := documents.ReadPlaybook(playbook) // The built-in ones are valid.
+		name := procedure.NameIn(assignment)
+		_, isDeclared := book.Vars[name]
+		return !isDeclared && documents.UsedByOverlays(playbook, slices.Concat(a.InventoryOverlays, s.Overlays), s.Set)[name].Node == nil
+	})
+	return s
 }
 
 func isBuiltIn(playbook string) bool { return slices.Contains(playbooks.Names(), playbook) }
 
-func fitsOtherPlaybooks(file string) bool { return !hasNothingForOtherPlaybooks(file) }
-
-// inheritedSettings returns as many settings of a run as another playbook can use, be it only in part.
-func (a Adviser) inheritedSettings(playbook string, all procedure.Settings) procedure.Settings {
-	shared := sharedSettings(playbook, all)
-	mayReadMore := len(a.InventoryOverlays) > 0 && len(all.Set) > len(shared.Set)
-	if len(all.Overlays)+len(all.Vars) == len(shared.Overlays)+len(shared.Vars) && !mayReadMore {
-		return shared
-	}
-	withFiles := func(overlays, vars []string) procedure.Settings {
-		used := documents.UsedByOverlays(playbook, slices.Concat(a.InventoryOverlays, overlays), all.Set)
-		isUnused := func(assignment string) bool {
-			name, _, _ := strings.Cut(assignment, "=")
-			return used[name].Node == nil && !slices.Contains(shared.Set, assignment)
-		}
-		return procedure.Settings{Overlays: overlays, Vars: vars, Set: slices.DeleteFunc(slices.Clone(all.Set), isUnused), Exchange: all.Exchange}
-	}
-	// The files are first tried together, because the steps of one may need the variables of another.
-	for _, files := range [][]string{all.Overlays, slices.DeleteFunc(slices.Clone(all.Overlays), hasNothingForOtherPlaybooks)} {
-		if together := withFiles(files, all.Vars); a.fits(playbook, together) {
-			return together
-		}
-	}
-	var overlays []string // One file that does not fit must not take the others with it.
-	for _, file := range all.Overlays {
-		more := append(slices.Clip(overlays), file)
-		if slices.Contains(shared.Overlays, file) || a.fits(playbook, withFiles(more, shared.Vars)) {
-			overlays = more
-		}
-	}
-	if withVars := withFiles(overlays, all.Vars); a.fits(playbook, withVars) {
-		return withVars
-	}
-	return withFiles(overlays, shared.Vars)
-}
-
-// hasNothingForOtherPlaybooks reports whether an overlay has neither variables nor steps at places.
-func hasNothingForOtherPlaybooks(file string) bool {
+// fitsOtherPlaybooks reports whether an overlay has variables, or steps at hook points.
+func fitsOtherPlaybooks(file string) bool {
 	overlay, err := documents.ReadOverlay(file)
-	return err == nil && len(overlay.Vars) == 0 && len(overlay.ForPlaces(nil).Insert) == 0
-}
-
-// fits reports whether a shipped playbook compiles with some settings. A step at a place may read a step or
-// a variable that only another playbook has.
-func (a Adviser) fits(playbook string, settings procedure.Settings) bool {
-	return isBuiltIn(playbook) && a.Load(playbook, advice.Settings(settings)) != nil
+	return err != nil || len(overlay.Vars)+len(overlay.ForPlaces(nil).Insert) > 0
 }
 
 // DefaultExchange is the default of --exchange, which an advised command does not have to name.
@@ -105,41 +87,4 @@ func settingsOf(in *engine.Invocation) procedure.Settings {
 		settings.Exchange = in.Exchange
 	}
 	return settings
-}
-
-// sharedSettings returns those settings of another playbook that a shipped one can use for certain. An overlay
-// that has steps is left out.
-func sharedSettings(playbook string, other procedure.Settings) procedure.Settings {
-	if !isBuiltIn(playbook) {
-		return procedure.Settings{}
-	}
-	book, err := documents.ReadPlaybook(playbook)
-	if err != nil {
-		return procedure.Settings{}
-	}
-	shared := procedure.Settings{Exchange: other.Exchange}
-	for _, file := range other.Overlays {
-		if overlay, err := documents.ReadOverlay(file); err == nil && setsOnlyShippedVariables(overlay) {
-			shared.Overlays = append(shared.Overlays, file)
-		}
-	}
-	for _, file := range other.Vars {
-		if overlay, err := documents.ReadVars(file); err == nil && setsOnlyShippedVariables(overlay) {
-			shared.Vars = append(shared.Vars, file)
-		}
-	}
-	for _, assignment := range other.Set {
-		name, _, _ := strings.Cut(assignment, "=")
-		if _, declared := book.Vars[name]; declared {
-			shared.Set = append(shared.Set, assignment)
-		}
-	}
-	return shared
-}
-
-// setsOnlyShippedVariables reports whether an overlay fits every shipped playbook.
-func setsOnlyShippedVariables(overlay *schema.Overlay) bool {
-	changesSteps := len(overlay.Plays)+len(overlay.Steps)+len(overlay.Insert) > 0
-	isForeign := func(name string) bool { return !playbooks.Declares(name) }
-	return !changesSteps && !slices.ContainsFunc(slices.Collect(maps.Keys(overlay.Vars)), isForeign)
 }

@@ -71,27 +71,18 @@ func (c *Controller) Procedure(playbook string, names []string) (_ advice.Settin
 		if len(record.Behind(playbook)) == 0 {
 			continue
 		}
-		own, hasOwn := record.Of(playbook)
-		if !hasOwn || len(record.Behind(playbook)) > 1 { // Only the documents tell what fits this playbook.
-			scope, _, _ := member{c, of}.scope()
-			own.Settings = procedure.Settings(scope.SettingsFor(advice.Run(playbook)))
-		}
-		isAddedByRollout := func(assignment string) bool { return procedure.NameIn(assignment) == "exchange" }
-		own.Set = slices.DeleteFunc(slices.Clone(own.Set), isAddedByRollout)
-		for _, file := range own.Files {
-			if file.ByFleet {
-				own.Settings = own.Without(file.Path)
-			}
-		}
-		found = append(found, own.Without(of.Overlays...).Reviewed())
+		today := procedure.Today{Disk: procedure.ReadFile, Inventory: of.Inventory, Fleet: of.Overlays, Fit: member{c, of}.fit}
+		found = append(found, record.Advise(playbook, procedure.Settings{}, today).Without(of.Overlays...))
 	}
-	var all procedure.Settings
-	for _, settings := range found {
-		all = all.With(settings)
+	all, isKnown := procedure.Common(found)
+	return advice.Settings(all), isKnown
+}
+
+// fit returns what a playbook can use of the procedure of another one. Only the documents tell that.
+func (m member) fit(playbook string, other procedure.Procedure) procedure.Settings {
+	if other.Without(m.of.Overlays...).IsEmpty() {
+		return procedure.Settings{}
 	}
-	differs := func(s procedure.Settings) bool {
-		return !slices.Equal(s.Paths(), all.Paths()) || len(s.Without(all.Set...).Set)+len(s.Outdated) > 0
-	}
-	all.Exchange = "" // Each cluster has a directory of its own.
-	return advice.Settings(all), !slices.ContainsFunc(found, differs)
+	scope, _, _ := m.scope()
+	return other.Within(procedure.Settings(scope.SettingsFor(advice.Run(playbook))))
 }

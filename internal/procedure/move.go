@@ -1,0 +1,105 @@
+package procedure
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Move finds the files of an earlier command from the inventory that is in use now, as in a new checkout.
+type Move struct {
+	From, To string // These are the two inventories.
+	Disk     Disk
+}
+
+// Find returns the file that is to the present inventory what an earlier file was to its own. If there is no such
+// file, it returns the earlier one.
+func (m Move) Find(file string) string {
+	if moved := m.counterpart(file); !m.Disk.lacks(moved) {
+		return moved
+	}
+	return file
+}
+
+// FindAll is [Move.Find] for several files.
+func (m Move) FindAll(files []string) []string { return mapped(files, m.Find) }
+
+// counterpart returns where the file would be now. A built-in playbook, or a list of hosts, has no directory.
+func (m Move) counterpart(file string) string {
+	if len(except([]string{m.From, m.To, file}, filepath.IsAbs)) > 0 {
+		return file
+	}
+	relative, _ := filepath.Rel(filepath.Dir(m.From), file) // Both are absolute.
+	return filepath.Join(filepath.Dir(m.To), relative)
+}
+
+// findOwn is Find, except that one checkout never gets a file of another. It may have deleted its own.
+func (m Move) findOwn(file string) string {
+	isOtherCheckout := m.keepsName() && !m.Disk.lacks(m.From) && !isBeside(m.From, m.To)
+	if isOtherCheckout && isBeside(m.From, file) {
+		return m.counterpart(file)
+	}
+	return m.Find(file)
+}
+
+func (m Move) keepsName() bool { return filepath.Base(m.From) == filepath.Base(m.To) }
+
+// isBeside reports whether a file is in the directory of an inventory, or below it.
+func isBeside(inventory, file string) bool {
+	return strings.HasPrefix(file, filepath.Dir(inventory)+string(filepath.Separator))
+}
+
+func (m Move) settings(s Settings) Settings {
+	s.Copy, s.Overlays, s.Vars = m.findOwn(s.Copy), mapped(s.Overlays, m.findOwn), mapped(s.Vars, m.findOwn)
+	return s
+}
+
+func (m Move) file(f File) File {
+	f.Path = m.findOwn(f.Path)
+	if isSameInventory := m.keepsName() && m.Disk.lacks(m.From); isSameInventory && f.Inventory == m.From {
+		f.Inventory = m.To
+	}
+	return f
+}
+
+// SeenFrom returns the record with its files as they are found from an inventory.
+func (r Record) SeenFrom(inventory string, disk Disk) Record {
+	if !filepath.IsAbs(inventory) {
+		return r
+	}
+	r.Procedures = mapped(r.Procedures, func(p Procedure) Procedure {
+		move := Move{p.Inventory, inventory, disk}
+		p.Inventory, p.Settings, p.Files = inventory, move.settings(p.Settings), mapped(p.Files, move.file)
+		return p
+	})
+	r.Pending = mapped(r.Pending, func(w Work) Work {
+		move := Move{w.Inventory, inventory, disk}
+		w.Inventory, w.Settings, w.Playbook = inventory, move.settings(w.Settings), move.Find(w.Playbook)
+		return w
+	})
+	return r
+}
+
+// Upgraded returns a stored record with what release 0.12.0 has not stored. inventories are all that have led to the
+// cluster, the present one first.
+func (r Record) Upgraded(inventories []string, disk Disk) Record {
+	inventoryOf := func(s Settings) string {
+		hasFiles := func(inventory string) bool {
+			return slices.ContainsFunc(s.Paths(), func(file string) bool { return isBeside(inventory, file) })
+		}
+		return inventories[max(0, slices.IndexFunc(inventories, hasFiles))]
+	}
+	r.Procedures = mapped(r.Procedures, func(p Procedure) Procedure {
+		p.Inventory = cmp.Or(p.Inventory, inventoryOf(p.Settings))
+		p.IsFinished = p.IsFinished || len(p.Outdated) > 0
+		return p
+	})
+	r.Pending = mapped(r.Pending, func(w Work) Work {
+		if w.Before != 0 {
+			return w
+		}
+		return w.Described(inventoryOf(w.Settings), disk)
+	})
+	return r
+}

@@ -1,0 +1,79 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestStoredProcedure has a release that remembers all flags. Today's advice takes the site's steps, and names the rest.
+func TestStoredProcedure(t *testing.T) {
+	eachReleaseSince(t, "0.12.0", func(u *upgrade) {
+		u.masters("--try")
+		u.write("window.yaml", fmt.Sprintf(closing, "before_run", "true"))
+		u.write("incident.yaml", "{version: 1, steps: [{id: backup_kubernetes, off: incident}]}")
+		u.want(0, u.old, "run --yes -f incident.yaml --set keep_backups=3"+inWindow)
+		require.Regexp(u, `install-timer .*incident.yaml .*keep_backups=3`, u.want(0, u.old, "status").stdout)
+
+		u.alike("status")
+		status := u.want(0, u.now, "status").stdout
+		require.Regexp(u, `install-timer -i \S+ -f \S+window.yaml'`, status)
+		require.Regexp(u, `also had \S+incident.yaml, --set keep_backups`, status)
+
+		u.write("new/inventory.yaml", read(u, u.dir, "inventory.yaml"))
+		u.write("new/window.yaml", read(u, u.dir, "window.yaml"))
+		require.Regexp(u, `to run with those steps: .* -i \S+ -f \S+new/window.yaml\n`,
+			u.run(u.now, "plan --set force=true -i new/inventory.yaml").stderr)
+	})
+}
+
+// TestStoredPendingWork has a forced renewal that the release has not recognized as one. Only new certificates end it.
+func TestStoredPendingWork(t *testing.T) {
+	eachReleaseSince(t, "0.12.0", func(u *upgrade) {
+		u.masters("--try")
+		u.write("window.yaml", fmt.Sprintf(closing, "before_run", "true"))
+		u.run(u.old, "run --yes --set closed=true --set force=True --set renew_before=1d"+inWindow)
+		stored := func() facts { return u.fields(read(u, glob(u, u.dir, "runs/.status/*.json")[0])) }
+		old := stored()
+
+		u.run(u.now, "check"+hosts)
+		u.keeps("the procedures and the pending work", old.below(".site"), stored())
+		require.Regexp(u, `(?s)repeat the run: [^\n]*force=True[^\n]*window.yaml.*dismiss`, u.want(3, u.now, "status").stdout)
+
+		u.want(0, u.now, "run --yes --run-dir colleague --set force=true"+hosts)
+		u.want(0, u.now, "check"+hosts)
+		u.want(0, u.now, "status")
+	})
+}
+
+// below returns the facts whose names have a prefix.
+func (f facts) below(prefix string) facts {
+	some := maps.Clone(f)
+	maps.DeleteFunc(some, func(name, _ string) bool { return !strings.HasPrefix(name, prefix) })
+	return some
+}
+
+// TestKeptVariables resumes a run whose log lacks the password in a URL. Only set.json has it.
+func TestKeptVariables(t *testing.T) {
+	const url = "https://ops:hunter2secret@chat.example/hook"
+	eachReleaseSince(t, "0.12.0", func(u *upgrade) {
+		u.emptyHosts("")
+		u.playbook("{id: begin, action: run-command, with: {argv: [echo]}}",
+			"{id: ready, action: run-command, with: {argv: [test, -e, "+u.path("ready")+"], read_only: true}}",
+			"{id: note, action: write-file, with: {dest: /run/note, text: '${vars.url}'}}")
+		u.want(5, u.old, runOwn+" --set url="+url)
+		id, _ := u.lastRun()
+		require.Contains(u, read(u, u.dir, "runs", id, "set.json"), url)
+		require.NotContains(u, u.alike("status"), "hunter2secret")
+
+		u.write("ready", "")
+		resumed := u.want(0, u.now, "resume --yes "+id)
+		require.NotContains(u, resumed.stdout+resumed.stderr, "hunter2secret")
+		require.Equal(u, url, read(u, u.dir, "m2/run/note"))
+	})
+}
