@@ -101,6 +101,7 @@ func (h *Host) startFirstShell(ctx context.Context, expect func(p engine.Probe, 
 		h.shells.reset()
 		return lastLine(reason), false
 	}
+	h.identity = hello.identity
 	if len(commands) == 0 {
 		h.shells.release(s)
 		return "", true

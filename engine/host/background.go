@@ -6,6 +6,8 @@ import (
 	"crypto/rand"
 	"io"
 	"sync/atomic"
+
+	"certbook/internal/contract"
 )
 
 // A program may leave a process in the background that still has its output open. An SSH session only ends with that
@@ -28,7 +30,8 @@ func (h *Host) runWrapped(ctx context.Context, argv, env []string, stdinSize int
 	stderr := &markerFilter{to: p.stderr, marker: marker, found: count}
 	p.stdout, p.stderr, p.exited = stdout, stderr, exited
 	p.keepStdinOpen = true
-	return h.open(ctx, h.wrap(argv, env, stdinSize, word), p)
+	once, _ := contract.OnceOf(ctx)
+	return h.open(ctx, h.wrap(argv, env, stdinSize, word, once.ID), p)
 }
 
 // markerFilter passes on a stream without a marker, whose first byte must not occur in it again.

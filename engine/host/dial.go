@@ -13,6 +13,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"certbook/engine"
+	"certbook/internal/dialing"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -89,17 +90,26 @@ func dial(ctx context.Context, opt SSHOptions) (*Host, error) {
 	}
 	opt.ConnectTimeout = cmp.Or(max(opt.ConnectTimeout, 0), schema.DefaultConnectTimeout)
 	opt.KeepAlive = cmp.Or(opt.KeepAlive, schema.DefaultKeepAlive)
-	clients, err := connectAll(ctx, hops, opt)
+	clients, err := connectAll(hops, nil, func(hop *hop, via *ssh.Client) (*ssh.Client, error) {
+		if opt.Warn != nil {
+			for _, text := range hop.Ignored {
+				opt.Warn(text)
+			}
+		}
+		return hop.connect(ctx, via, opt)
+	})
 	if err != nil {
+		closeAll(clients)
 		return nil, err
 	}
 	machine := hops[len(hops)-1]
-	l := &link{hops: hops, opt: opt}
+	l := &link{hops: hops, opt: opt, jumps: clients[:len(clients)-1]}
 	h := &Host{name: opt.Name, user: machine.User, transport: l, timeout: cmp.Or(opt.CommandTimeout, schema.DefaultCommandTimeout)}
 	if len(clients) == 1 { // Behind a jump host, the machine's address is unknown.
 		h.ip, _, _ = net.SplitHostPort(clients[0].RemoteAddr().String())
 	}
-	l.use(clients, &h.shells)
+	h.controller = dialing.ControllerOf(ctx)
+	l.use(newRemote(clients, opt.KeepAlive), &h.shells)
 
 	errTimeout := display.WithFix(display.Errorf("%s accepts the login of user %s, but runs no command within %v",
 		machine.address(), h.user, opt.ConnectTimeout),
@@ -119,28 +129,23 @@ func dial(ctx context.Context, opt SSHOptions) (*Host, error) {
 	return h, nil
 }
 
-// connectAll logs in to each hop, through the one before it. After an error, no connection stays open.
-func connectAll(ctx context.Context, hops []*hop, opt SSHOptions) ([]*ssh.Client, error) {
-	var clients []*ssh.Client
-	var via *ssh.Client
-	for i, hop := range hops {
-		if opt.Warn != nil {
-			for _, text := range hop.Ignored {
-				opt.Warn(text)
-			}
+// connectAll logs in to each hop through the one before it. open has the connections to the first hops that exist
+// already. After an error, it returns the connections that it has so far.
+func connectAll(hops []*hop, open []*ssh.Client, connect func(hop *hop, via *ssh.Client) (*ssh.Client, error)) ([]*ssh.Client, error) {
+	clients := slices.Clone(open)
+	for _, hop := range hops[len(open):] {
+		var via *ssh.Client
+		if len(clients) > 0 {
+			via = clients[len(clients)-1]
 		}
-		client, err := hop.connect(ctx, via, opt)
+		client, err := connect(hop, via)
 		if err != nil {
-			for _, earlier := range clients {
-				earlier.Close()
-			}
-			if isJumpHost := i < len(hops)-1; isJumpHost {
+			if hop.jump {
 				err = failedAt(StageConnect, fmt.Errorf("jump host %s: %w", hop.address(), err))
 			}
-			return nil, err
+			return clients, err
 		}
 		clients = append(clients, client)
-		via = client
 	}
 	return clients, nil
 }
@@ -178,6 +183,7 @@ func (h *Host) becomeRoot(ctx context.Context, opt SSHOptions) error {
 	if err != nil {
 		return failedAt(StageLogin, err)
 	}
+	h.identity = hello.identity
 	if opt.Sudo.appliesTo(hello.root) {
 		if h.sudo, err = probeSudo(ctx, h, opt.Sudo, refusal, opt.SudoPassword); err != nil {
 			return failedAt(StageSudo, err)
@@ -190,7 +196,7 @@ func (h *Host) becomeRoot(ctx context.Context, opt SSHOptions) error {
 }
 
 // handshake runs the SSH handshake and logs in.
-func (p *hop) handshake(ctx context.Context, conn net.Conn, opt SSHOptions) (*ssh.Client, error) {
+func (p *hop) handshake(ctx context.Context, conn *greetingConn, opt SSHOptions) (*ssh.Client, error) {
 	errTimeout := display.WithFix(display.Errorf("%s accepts connections, but the SSH handshake takes longer than %v", p.address(), p.ConnectTimeout),
 		display.Message("check whether sshd hangs there, or another program uses its port"))
 	ctx, untimed, stop := pausableTimeout(ctx, p.ConnectTimeout, errTimeout)
@@ -206,11 +212,12 @@ func (p *hop) handshake(ctx context.Context, conn net.Conn, opt SSHOptions) (*ss
 		conn.Close()
 		return nil, failedAt(StageHostKey, err)
 	}
-	login := &login{hop: p, keys: keys, answer: p.answerer(ctx, opt, untimed)}
+	login := &login{hop: p, conn: conn, keys: keys, answer: p.answerer(ctx, opt, untimed)}
 	c, err := sshHandshake(ctx, conn, p.address(), &ssh.ClientConfig{
 		Config:            ssh.Config{KeyExchanges: secureAlgorithms.KeyExchanges, Ciphers: secureAlgorithms.Ciphers, MACs: secureAlgorithms.MACs},
 		User:              p.User,
 		AuthCallback:      login.nextMethod,
+		BannerCallback:    login.noteBanner,
 		HostKeyCallback:   trust.check,
 		HostKeyAlgorithms: trust.algorithms(),
 		ClientVersion:     "SSH-2.0-certbook",
@@ -218,6 +225,7 @@ func (p *hop) handshake(ctx context.Context, conn net.Conn, opt SSHOptions) (*ss
 	switch {
 	case err == nil:
 		p.firstKey, p.onRecorded = trust.first, nil
+		p.hasUnjudgedAnswer = false
 		return c, nil
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)

@@ -21,7 +21,7 @@
 //
 // Lock keeps a session open while the lock is held (lock.go). Its script ends when the
 // connection ends or heartbeats stop, and so does the lock. The script needs no wrapper,
-// because it watches its own input. No command outlives the lock (lock_commands.go), and the
+// because it watches its own input. The next lock ends old commands (lock_commands.go), and the
 // engine can have a lost connection replaced (reconnect.go).
 //
 // A machine needs a POSIX sh, GNU coreutils, grep and any awk, and flock if it is

@@ -3,6 +3,7 @@ package host
 import (
 	"bytes"
 	"io"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -50,4 +51,16 @@ func addSurvivors(err error, stderr []byte) error {
 		return err
 	}
 	return display.Errorf("%w; could not end these processes, which are still running: %s", err, strings.Join(names, ", "))
+}
+
+// identifyProcess returns NUMBER/START of a process on this machine, as end.sh expects it. Without /proc, it returns NUMBER.
+func identifyProcess(pid int) string {
+	const startField = 19 // The fields are counted after the name of the program, which may have spaces.
+	number := strconv.Itoa(pid)
+	stat, _ := os.ReadFile("/proc/" + number + "/stat")
+	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
+	if len(fields) <= startField {
+		return number
+	}
+	return number + "/" + string(fields[startField])
 }

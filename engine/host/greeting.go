@@ -12,17 +12,23 @@ import (
 
 // greeting is what hello.sh prints.
 type greeting struct {
-	root bool
-	now  time.Time
+	root     bool
+	now      time.Time
+	identity identity
 }
+
+// identity tells a machine from its clones, which may have the same host key.
+type identity struct{ hostname, machineID string }
 
 // maxGreeting is the number of bytes that are kept of the first command's output.
 const maxGreeting = 4 << 10
 
 func parseGreeting(text string) (greeting, bool) {
-	uid, clock, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(text, ready)), "\n")
+	uid, rest, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(text, ready)), "\n")
+	clock, machine, _ := strings.Cut(rest, "\n")
+	hostname, machineID, _ := strings.Cut(machine, " ")
 	now, err := parseTime(clock)
-	return greeting{root: uid == "0", now: now}, err == nil
+	return greeting{root: uid == "0", now: now, identity: identity{hostname, machineID}}, err == nil
 }
 
 // greet runs greeting.sh, and explains why that is not possible.

@@ -16,6 +16,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/internal/secret"
+	"certbook/internal/dialing"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -34,6 +35,9 @@ type Host struct {
 	sudo      *sudo    // nil: run as the login user
 	actAs     string   // run programs with the rights of this user only; see userHost
 	timeout   time.Duration
+
+	controller dialing.Controller
+	identity   identity // The machine has said this about itself on the first connection.
 
 	// SSHOptions.Expect sets these fields, so they are only for a host that is not changed; see ahead.go.
 	clock         func() time.Time // the time there, if it is known
@@ -72,7 +76,10 @@ func (h *Host) stripRoot(p string) string {
 
 // Close closes the connection. A lock that was not released remains as an abandoned
 // lock.
-func (h *Host) Close() error {
+func (h *Host) Close() error { return h.endSessions(h.transport.close) }
+
+// endSessions ends all that uses the connection. hangUp closes the connection itself.
+func (h *Host) endSessions(hangUp func() error) error {
 	h.mu.Lock()
 	locks := h.lockSessions
 	h.lockSessions, h.preparedLock = nil, nil
@@ -88,7 +95,7 @@ func (h *Host) Close() error {
 		lock.stop()
 	}
 	h.shells.close()
-	err := h.transport.close()
+	err := hangUp()
 	h.shells.tasks.Wait()
 	for _, lock := range locks {
 		lock.tasks.Wait()

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"certbook/engine/system"
+	"certbook/internal/dialing"
 	"certbook/schema"
 )
 
@@ -47,6 +48,7 @@ func Local(ctx context.Context, opt LocalOptions) (*Host, error) {
 		return nil, errors.New("this machine runs Windows; Certbook can only use it to reach others: name the masters with -i")
 	}
 	h := &Host{name: "localhost", timeout: cmp.Or(opt.CommandTimeout, schema.DefaultCommandTimeout)}
+	h.controller = dialing.ControllerOf(ctx)
 	closeInheritedFiles()
 	t := &local{path: os.Getenv("PATH") + ":" + extraPath}
 	if opt.Root != "" && opt.Root != "/" {
@@ -144,8 +146,12 @@ func (l *local) run(ctx context.Context, p process) (int, error) {
 	if err := start(); err != nil {
 		return exitStatus(ctx, cmd, err)
 	}
+	if p.commandList != "" {
+		exited := listLocalCommand(p.commandList, p.mark, identifyProcess(cmd.Process.Pid))
+		defer exited()
+	}
 	if p.endsWithCertbook {
-		release := endWithCertbook(p.mark, cmd.Process.Pid)
+		release := endWithCertbook(p.mark, identifyProcess(cmd.Process.Pid))
 		defer release()
 	}
 	if p.feed == nil {

@@ -5,16 +5,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"certbook/engine"
 )
@@ -72,67 +68,6 @@ func (h *Host) PrepareLock(ctx context.Context, holder engine.Holder) {
 	h.preparedLock = s
 }
 
-// ReadLock implements engine.Locker.
-func (h *Host) ReadLock(ctx context.Context) (*engine.Lock, error) {
-	out, err := h.queryScript(ctx, readLockScript, engine.MaxOutput, "", h.Path(engine.LockDir))
-	if err != nil {
-		return nil, err
-	}
-	text := strings.TrimSpace(string(out))
-	if text == "" {
-		return nil, nil
-	}
-	lock, err := parseLock(text)
-	return &lock, err
-}
-
-// parseLock parses the line with which lockScript describes an existing lock: held or left, the host's time, the
-// time of the last heartbeat, and the lock file in base64.
-func parseLock(line string) (engine.Lock, error) {
-	words := strings.Split(line, " ")
-	isKnownState := words[0] == "held" || words[0] == "left"
-	if len(words) != 4 || !isKnownState {
-		return engine.Lock{}, fmt.Errorf("unexpected answer about the lock: %.100q", line)
-	}
-	now, nowErr := parseTime(words[1])
-	seen, seenErr := parseTime(words[2])
-	if err := cmp.Or(nowErr, seenErr); err != nil {
-		return engine.Lock{}, fmt.Errorf("unexpected answer about the lock: %.100q: %w", line, err)
-	}
-	content, err := base64.StdEncoding.DecodeString(words[3])
-	holder, ok := parseHolder(content)
-	if err != nil || !ok {
-		holder = engine.Holder{Changed: true} // An unknown run may have changed the host.
-	}
-	return engine.Lock{Holder: holder, Living: words[0] == "held", Now: now, Seen: seen}, nil
-}
-
-// runName matches run IDs that are safe in a command that people may copy from a
-// message.
-var runName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
-
-// parseHolder parses the content of a lock file. ok is false if it is not a valid
-// Holder.
-func parseHolder(data []byte) (engine.Holder, bool) {
-	const longest = 200
-	var holder engine.Holder
-	dec := json.NewDecoder(bytes.NewReader(data))
-	if len(data) >= maxLock || dec.Decode(&holder) != nil {
-		return engine.Holder{}, false
-	}
-	if rest := bytes.TrimSpace(data[dec.InputOffset():]); len(rest) > 0 {
-		return engine.Holder{}, false
-	}
-	for _, word := range []string{holder.Owner, holder.Run, holder.Playbook, holder.Undoes} {
-		if len(word) > longest || strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsPrint(r) }) {
-			return engine.Holder{}, false
-		}
-	}
-	isComplete := holder.Owner != "" && !holder.Since.IsZero()
-	hasSafeIDs := runName.MatchString(holder.Run) && (holder.Undoes == "" || runName.MatchString(holder.Undoes))
-	return holder, isComplete && hasSafeIDs
-}
-
 // lockSession is the lock of a machine: the session in which lockScript runs. Only one
 // request at a time is sent to it.
 type lockSession struct {
@@ -144,7 +79,10 @@ type lockSession struct {
 	stop    func()        // ends the session
 	tasks   sync.WaitGroup
 
-	commandList string // This is the path of the list of its commands, or ""; see lock_commands.go.
+	host        *Host
+	run         string
+	found       foundLock // The session has taken this abandoned lock over. It is zero if the host was free.
+	commandList string    // This is the path of the list of its commands, or ""; see lock_commands.go.
 
 	mutex      chan struct{} // contains one value, which the current request has taken
 	lost       error         // why the lock is no longer held
@@ -155,17 +93,19 @@ type lockSession struct {
 // startLockSession starts lockScript. If turn is "wait", the script waits for a request before it does anything.
 func (h *Host) startLockSession(ctx context.Context, holder engine.Holder, turn string) (*lockSession, error) {
 	holder.Changed = false
-	beforeChange, err := json.Marshal(holder)
+	beforeChange, err := json.Marshal(lockFile{holder, h.nameInLock()})
 	if err != nil {
 		return nil, err
 	}
 	holder.Changed = true
-	afterChange, err := json.Marshal(holder)
+	afterChange, err := json.Marshal(lockFile{holder, h.nameInLock()})
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	s := &lockSession{
+		host:    h,
+		run:     holder.Run,
 		input:   make(chan string),
 		output:  make(chan string, 8),
 		ended:   make(chan struct{}),
@@ -232,18 +172,23 @@ func (s *lockSession) takeOver(line string, take func(engine.Lock) error) error 
 	if err != nil {
 		return err
 	}
-	if lock.Living {
-		return &engine.LockedError{Lock: lock}
+	hasOnlyLostItsConnection := lock.Run != s.run && s.host.controller.IsRunning(lock.Run)
+	if lock.Living = lock.Living || hasOnlyLostItsConnection; lock.Living {
+		return &engine.LockedError{Lock: lock.Lock}
 	}
-	if err := take(lock); err != nil {
+	if err := take(lock.Lock); err != nil {
 		return err
 	}
+	s.found = lock
 	s.changed = lock.Changed
 	if s.changed { // The lock must keep saying that the host was changed.
 		return s.request("mark", "locked")
 	}
 	return s.request("take", "locked")
 }
+
+// CheckSameHost returns an error if the run whose lock was taken over has had another name for this machine.
+func (s *lockSession) CheckSameHost() error { return s.found.checkHost(s.host.nameInLock()) }
 
 // readLine returns the next line of the script.
 func (s *lockSession) readLine(ctx context.Context, patience time.Duration) (string, error) {
@@ -268,8 +213,24 @@ func (s *lockSession) readLine(ctx context.Context, patience time.Duration) (str
 
 // request sends a request and expects an answer. On any error the lock is lost.
 func (s *lockSession) request(word, want string) error {
+	got, err := s.exchange(word)
+	if err == nil && got != want {
+		return s.lose(fmt.Errorf("unexpected answer about the lock: %.100q", got))
+	}
+	return err
+}
+
+// lose ends the session, and returns the reason.
+func (s *lockSession) lose(reason error) error {
+	s.lost = reason
+	s.stop()
+	return reason
+}
+
+// exchange sends a request and returns its answer. On any error the lock is lost.
+func (s *lockSession) exchange(word string) (string, error) {
 	if s.lost != nil {
-		return s.lost
+		return "", s.lost
 	}
 	sent := time.Now().Round(0)
 	timeout := time.NewTimer(answerTimeout)
@@ -284,16 +245,11 @@ func (s *lockSession) request(word, want string) error {
 	case <-timeout.C:
 		err = fmt.Errorf("no response from the host for %v", answerTimeout)
 	}
-	if err == nil && got != want {
-		err = fmt.Errorf("unexpected answer about the lock: %.100q", got)
-	}
 	if err != nil {
-		s.lost = err
-		s.stop()
-		return err
+		return "", s.lose(err)
 	}
 	s.lastAnswer = sent
-	return nil
+	return got, nil
 }
 
 // sendHeartbeats sends a heartbeat regularly.
@@ -377,12 +333,22 @@ func (s *lockSession) Change(ctx context.Context) error {
 }
 
 // Release implements engine.Held.
-func (s *lockSession) Release(ctx context.Context) error {
+func (s *lockSession) Release(ctx context.Context) error { return s.release(ctx, "free") }
+
+// GiveBack is like Release, but restores the lock of another run that this session has taken over.
+func (s *lockSession) GiveBack(ctx context.Context) error {
+	if wasFree := s.found.Now.IsZero(); wasFree || s.found.Run == s.run {
+		return s.Release(ctx)
+	}
+	return s.release(ctx, "back")
+}
+
+func (s *lockSession) release(ctx context.Context, word string) error {
 	done, err := s.acquire(ctx)
 	if err != nil {
 		return err
 	}
-	err = s.request("free", "freed")
+	err = s.request(word, "freed")
 	if s.lost == nil {
 		s.lost = errors.New("it was released")
 	}

@@ -5,19 +5,23 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"strconv"
 
 	"certbook/engine"
 )
 
-// No command may outlive the lock of its run. The wrapper ends a command when its connection closes, but a host does
-// not always hear of that. So each session of a lock has a list of its commands, in a file beside the lock:
+// No command may go on under the next lock of its host. The wrapper ends a command when its connection closes, but a host
+// does not always hear of that. So each session of a lock has a list of its commands, in a file beside the lock:
 //
 //	lock PID/START        names the process that holds the lock, with the time at which it has started.
 //	start MARK PID/START  names a command by its marker (ending.go), and its wrapper.
+//	local MARK PID/START  names a command that has no wrapper, and its own process.
 //	exit MARK             says that the command has exited. What it has left in the background stays.
+//	code ID CODE          has the exit code of a command that must run only once (contract.Once).
+//	cut ID                says that the connection of such a command has closed, which may make it fail.
 //
-// lock.sh ends the unfinished commands when the heartbeats stop, and before it lets anybody have the lock. It then
-// removes the list, and the wrapper starts no command whose list is gone.
+// lock.sh ends the unfinished commands when somebody takes the lock. It then removes the list, and the wrapper starts no
+// command whose list is gone. Missing heartbeats end no command, because that command may be about to restore the network.
 
 // commandListPrefix returns how the paths of a run's lists begin.
 func (h *Host) commandListPrefix(run string) string {
@@ -47,16 +51,28 @@ func (h *Host) commandList() string {
 }
 
 // listLocalCommand lists a command that has no wrapper to do so. The caller calls exited when it has ended.
-func (h *Host) listLocalCommand(mark string) (exited func()) {
-	list, err := os.OpenFile(h.commandList(), os.O_WRONLY|os.O_APPEND, 0)
-	if err != nil { // The host is not locked.
+func listLocalCommand(file, mark, process string) (exited func()) {
+	list, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil { // The lock has ended.
 		return func() {}
 	}
-	fmt.Fprintln(list, "start", mark, "none")
+	fmt.Fprintln(list, "local", mark, process)
 	return func() {
 		fmt.Fprintln(list, "exit", mark)
 		list.Close()
 	}
+}
+
+// ExitCode returns the exit code of a command that has ended by itself under an earlier session of the lock.
+func (s *lockSession) ExitCode(ctx context.Context, id string) (code int, hasEnded bool, err error) {
+	done, err := s.acquire(ctx)
+	if err != nil {
+		return 0, false, err
+	}
+	defer done()
+	answer, err := s.exchange("code " + id)
+	code, parseErr := strconv.Atoi(answer)
+	return code, parseErr == nil, err
 }
 
 // checkKilled returns an error if a command was killed, and the lock is gone too, as when the host shuts down. The exit

@@ -134,7 +134,7 @@ func TestParseLock(t *testing.T) {
 	}
 	lock, err := parseLock("held 1 2 no-base64")
 	require.NoError(t, err)
-	require.Equal(t, engine.Lock{Holder: engine.Holder{Changed: true}, Living: true, Now: lock.Now, Seen: lock.Seen}, lock)
+	require.Equal(t, engine.Lock{Holder: engine.Holder{Changed: true}, Living: true, Now: lock.Now, Seen: lock.Seen}, lock.Lock)
 }
 
 // TestReadLockNeedsFlock runs the script without flock.
@@ -167,7 +167,7 @@ func FuzzParseLock(f *testing.F) {
 		if lock.Owner == "" && (!lock.Changed || lock.Run != "") {
 			t.Fatalf("%q: %+v", text, lock)
 		}
-		said := lock.String() + (&engine.LockedError{Lock: lock}).Error() + (&engine.AbandonedError{Lock: lock}).Error()
+		said := lock.String() + (&engine.LockedError{Lock: lock.Lock}).Error() + (&engine.AbandonedError{Lock: lock.Lock}).Error()
 		if len(said) > 4000 || strings.ContainsFunc(said, func(r rune) bool { return !unicode.IsPrint(r) }) {
 			t.Fatalf("%q says %q", text, said)
 		}

@@ -41,6 +41,7 @@ func (e authError) Is(target error) bool { return target == ErrAuth }
 // require several of these methods.
 type login struct {
 	hop    *hop
+	conn   *greetingConn
 	server ssh.ConnMetadata
 	keys   *keyring
 	answer func(text string, echo bool) (string, error) // nil if there is nobody to ask
@@ -51,6 +52,11 @@ type login struct {
 	answered      bool     // a question was answered
 	acceptedCount int      // length of accepted at that time; if it is unchanged, the answer was wrong
 	err           error    // why a question was not answered
+
+	round      round // It has what the latest method has asked for.
+	wrongCodes int
+	refusal    error  // It says why no method is left.
+	keptOut    string // With this message, the server has refused the account, and not an answer.
 }
 
 // nextMethod returns the next method to try. If there is none, the error says why the login has failed.
@@ -63,21 +69,25 @@ func (l *login) nextMethod(state *ssh.ClientAuthContext) (ssh.AuthMethod, error)
 		}
 	}
 	switch {
+	case l.mayAskForCodeAgain():
+		l.wrongCodes++
+		l.round = round{}
+		return ssh.KeyboardInteractive(l.askAll), nil
 	case !l.mayAsk():
 	case l.tryOnce("keyboard-interactive"):
 		return ssh.KeyboardInteractive(l.askAll), nil
 	case l.tryOnce("password"):
 		return ssh.PasswordCallback(func() (string, error) { return l.ask("Password: ", false) }), nil
 	}
-	return nil, l.refused()
+	l.refusal = l.refused()
+	return nil, l.refusal
 }
 
 // mayAsk reports whether the login may go on with questions. A wrong password is not repeated, because that could
 // lock the account.
 func (l *login) mayAsk() bool {
 	somebodyAnswers := l.answer != nil && l.err == nil
-	lastAnswerWasWrong := l.answered && l.acceptedCount == len(l.accepted)
-	return l.hop.Password && somebodyAnswers && !lastAnswerWasWrong
+	return l.hop.Password && somebodyAnswers && !l.hasFailedAnswer()
 }
 
 // tryOnce reports whether the server allows a method that was not tried yet, and counts it as tried.
@@ -86,11 +96,13 @@ func (l *login) tryOnce(method string) bool {
 		return false
 	}
 	l.asked = append(l.asked, method)
+	l.round = round{}
 	return true
 }
 
 // askAll answers the questions of the method keyboard-interactive.
-func (l *login) askAll(_, _ string, questions []string, echos []bool) ([]string, error) {
+func (l *login) askAll(_, instruction string, questions []string, echos []bool) ([]string, error) {
+	l.noteInstruction(instruction)
 	answers := make([]string, len(questions))
 	for i, question := range questions {
 		var err error
@@ -111,6 +123,7 @@ func (l *login) ask(question string, echo bool) (string, error) {
 		l.err = err
 	default:
 		l.answered, l.acceptedCount = true, len(l.accepted)
+		l.round.add(question, echo)
 	}
 	return answer, err
 }
@@ -122,16 +135,14 @@ func (l *login) refused() error {
 	outOfDate := l.outOfDateCertificate()
 	switch {
 	case l.err != nil:
-		return authError(fmt.Sprintf("%s asks user %s for more than a key: %v", at, user, l.err))
+		return rejectedAnswerError{authError(fmt.Sprintf("%s asks user %s for more than a key: %v", at, user, l.err))}
+	case l.hasFailedAnswer():
+		return l.explainFailedAnswer()
 	case l.keys.err != nil && !l.answered:
 		return l.keys.err
 	case len(l.accepted) > 0:
 		return authError(fmt.Sprintf("%s has accepted %s for user %s, but also requires %s, which is not available",
 			at, strings.Join(l.accepted, " and "), user, strings.Join(l.allowed, " or ")))
-	case l.answered && outOfDate != nil:
-		return authError(display.Message("%s rejects the password of user %s, and before that: %v", at, user, outOfDate))
-	case l.answered:
-		return authError(fmt.Sprintf("%s rejects the password of user %s", at, user))
 	case !slices.Contains(l.allowed, "publickey"):
 		return display.WithFix(authError(display.Message("%s accepts no keys from user %s, only %s", at, user, strings.Join(l.allowed, " or "))),
 			display.Message("run on a terminal, or add ssh_password to the secrets of the inventory"))
@@ -189,11 +200,11 @@ func (l *login) outOfDateCertificate() error {
 
 // explainDisconnect explains why the server closed the connection during login.
 func (l *login) explainDisconnect(err error) error {
-	if reason, ok := errors.AsType[*display.FixableError](err); ok {
-		return reason
+	if l.refusal != nil {
+		return l.refusal
 	}
-	if reason := authError(""); errors.As(err, &reason) {
-		return reason
+	if l.hasFailedAnswer() {
+		return l.explainFailedAnswer()
 	}
 	if strings.Contains(err.Error(), "Too many authentication failures") {
 		if outOfDate := l.outOfDateCertificate(); outOfDate != nil {

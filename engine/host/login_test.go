@@ -49,6 +49,7 @@ func TestReasonForRefusedLogin(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.login.hop, c.login.allowed = &hop{}, []string{"publickey"}
+			c.login.conn = &greetingConn{}
 			err := c.login.refused()
 			require.ErrorIs(t, err, ErrAuth)
 			require.ErrorContains(t, err, c.want)
@@ -58,7 +59,7 @@ func TestReasonForRefusedLogin(t *testing.T) {
 
 // askingLogin returns a login without keys, which gets the same result for each question.
 func askingLogin(answer string, err error) *login {
-	l := &login{hop: &hop{}, keys: &keyring{}, answer: func(string, bool) (string, error) { return answer, err }}
+	l := &login{conn: &greetingConn{}, hop: &hop{}, keys: &keyring{}, answer: func(string, bool) (string, error) { return answer, err }}
 	l.hop.Password = true
 	return l
 }

@@ -27,7 +27,7 @@ var orphanWatcher = sync.OnceValue(func() io.Writer {
 })
 
 // endWithCertbook tells the watcher of a program that has started. The caller calls release when it has ended.
-func endWithCertbook(mark string, group int) (release func()) {
-	fmt.Fprintln(orphanWatcher(), mark, group)
+func endWithCertbook(mark, process string) (release func()) {
+	fmt.Fprintln(orphanWatcher(), mark, process)
 	return func() { fmt.Fprintln(orphanWatcher(), mark) }
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"sync/atomic"
 
 	"golang.org/x/crypto/ssh"
 
+	"certbook/engine"
 	"certbook/schema/display"
 )
 
@@ -17,6 +19,9 @@ type link struct {
 	hops    []*hop
 	opt     SSHOptions
 	present atomic.Pointer[remote]
+
+	// These connections to jump hosts outlast the one to the machine, because each login may cost a code or a touch.
+	jumps []*ssh.Client
 }
 
 func (l *link) run(ctx context.Context, p process) (int, error) { return l.present.Load().run(ctx, p) }
@@ -25,11 +30,13 @@ func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
 	return l.present.Load().dial(ctx, address)
 }
 
-func (l *link) close() error { return l.present.Load().close() }
+func (l *link) close() error {
+	defer closeAll(l.jumps)
+	return l.present.Load().close()
+}
 
 // use makes a new connection the present one.
-func (l *link) use(clients []*ssh.Client, pool *shells) {
-	r := newRemote(clients, l.opt.KeepAlive)
+func (l *link) use(r *remote, pool *shells) {
 	r.freeSession = pool.stopIdle
 	l.present.Store(r)
 }
@@ -50,39 +57,83 @@ func (h *Host) Stalls() int {
 	return 0
 }
 
-// Reconnect closes the SSH connection, and makes one attempt to open another. The machine must have the same host key
-// as before. Its lock is not taken again. After an error, mayRetry says whether a later attempt makes sense.
+// Reconnect closes the SSH connection, and makes one attempt to open another to the same machine. Its lock is not
+// taken again. After an error, mayRetry says whether a later attempt makes sense.
 func (h *Host) Reconnect(ctx context.Context) (mayRetry bool, err error) {
 	l, isRemote := h.transport.(*link)
 	if !isRemote {
 		return false, errors.ErrUnsupported
 	}
-	h.Close()
+	_ = h.endSessions(l.present.Load().closeExceptJumpHosts) // It has no error.
 
-	opt := l.opt
-	opt.Warn = nil // The first connection has given these warnings.
-	var hasAnswered atomic.Bool
-	if opt.Answer != nil {
-		opt.Answer = func(ctx context.Context, q Question) (string, error) {
-			answer, err := l.opt.Answer(ctx, q)
-			hasAnswered.Store(err == nil)
-			return answer, err
-		}
+	endLogin := h.controller.BeginLogin(h.name)
+	r, err := l.logInAgain(ctx)
+	// A machine that is starting may reject a key for a while. To repeat a password could lock the account.
+	isRejected := errors.As(err, new(rejectedAnswerError))
+	endLogin(err == nil, isRejected)
+	if isRejected || errors.As(err, new(*hostKeyError)) {
+		return false, err
 	}
-	clients, err := connectAll(ctx, l.hops, opt)
+	if fixable, ok := errors.AsType[*display.FixableError](err); ok && FailedStage(err) == StageConnect {
+		err = fixable.Unwrap() // The address was right, and an edited inventory would prevent the resume.
+	}
 	if err != nil {
-		// A machine that is starting may reject a key for a while. To repeat a password could lock the account.
-		rejectsPassword := hasAnswered.Load() && errors.Is(err, ErrAuth)
-		if rejectsPassword || errors.As(err, new(*hostKeyError)) {
-			return false, err
-		}
-		if fixable, ok := errors.AsType[*display.FixableError](err); ok && FailedStage(err) == StageConnect {
-			err = fixable.Unwrap() // The address was right, and an edited inventory would prevent the resume.
-		}
 		return true, err
 	}
-	l.use(clients, &h.shells)
+
+	if err := h.checkSameMachine(ctx, r); err != nil {
+		_ = r.closeExceptJumpHosts()
+		isFinal := errors.Is(err, ErrSudo) || errors.As(err, new(otherMachineError))
+		return !isFinal, err
+	}
+	l.use(r, &h.shells)
 	h.shells.reset()
-	_, err = h.greet(ctx)
-	return !errors.Is(err, ErrSudo), err
+	return true, nil
+}
+
+// logInAgain opens a connection to the machine, through the jump hosts that still answer.
+func (l *link) logInAgain(ctx context.Context) (*remote, error) {
+	clients, err := connectAll(l.hops, keepAnswering(l.jumps), func(hop *hop, via *ssh.Client) (*ssh.Client, error) {
+		if hop.jump {
+			return hop.reconnectToJumpHost(ctx, via, l.opt)
+		}
+		return hop.connectOnce(ctx, via, l.opt) // The engine pauses between the attempts.
+	})
+	if err != nil {
+		l.jumps = clients
+		return nil, err
+	}
+	l.jumps = clients[:len(clients)-1]
+	return newRemote(clients, l.opt.KeepAlive), nil
+}
+
+// checkSameMachine returns an error if a new connection leads to another machine than the first one did. Clones may
+// share a host key, and an address may move between them. Nothing is changed before this is known.
+func (h *Host) checkSameMachine(ctx context.Context, r *remote) error {
+	unproven := &Host{name: h.name, user: h.user, sudo: h.sudo, timeout: h.timeout, transport: r}
+	hello, err := unproven.greet(ctx)
+	if err != nil {
+		return err
+	}
+	// The run's own lock is the best evidence, because a step or a reboot may change the host name.
+	if own := h.lastLock.Load(); own != nil {
+		out, err := unproven.script(ctx, readLockScript, input{}, "", engine.LockDir)
+		if err != nil {
+			return err
+		}
+		if lock, _ := parseLock(strings.TrimSpace(string(out))); lock.Run == own.run {
+			return lock.checkHost(h.name)
+		}
+	}
+	if hello.identity != h.identity {
+		return otherMachine(h.name, display.Line(hello.identity.hostname))
+	}
+	return nil
+}
+
+// otherMachineError says that the address of a host has moved.
+type otherMachineError struct{ error }
+
+func otherMachine(name, other string) error {
+	return otherMachineError{display.Errorf("the address of %s now leads to another machine, %s; make it lead to %[1]s again before you go on", name, other)}
 }

@@ -28,6 +28,7 @@ type hop struct {
 	onRecorded         func(key string) error // called if its key was recorded now; may be nil
 	jump               bool                   // the hop is a jump host
 	firstKey           ssh.PublicKey          // It has presented this key to the first connection.
+	hasUnjudgedAnswer  bool                   // A connection has ended between an answer and the server's verdict, and no login has succeeded since.
 }
 
 func (p *hop) address() string { return p.Address() }

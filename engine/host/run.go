@@ -104,7 +104,7 @@ func (h *Host) shellLine(argv, env []string, how effect) string {
 	if how == reads && len(env) == 0 {
 		return "watch_input; " + quote(scriptWords(argv)) + " </dev/null"
 	}
-	return quote(h.wrap(argv, env, 0, ""))
+	return quote(h.wrap(argv, env, 0, "", ""))
 }
 
 // capture receives the output of one program.
@@ -158,8 +158,7 @@ func (h *Host) inSession(ctx context.Context, argv, env []string, stdin input, s
 		if h.actAs == "" {
 			p.mark = rand.Text()
 			p.endsWithCertbook = stdin.mayLeaveProcess
-			exited := h.listLocalCommand(p.mark)
-			defer exited()
+			p.commandList = h.commandList()
 		}
 		return h.transport.run(ctx, p)
 	}

@@ -63,9 +63,20 @@ func (r *remote) setLostErr(err error) {
 		err = &explainedError{display.Message("the host or the network has closed it"), err}
 	}
 	if r.lost == nil {
-		r.lost = err
+		r.lost = &lossError{err, time.Now()}
 	}
 }
+
+// lossError says why a connection has ended, and when.
+type lossError struct {
+	error
+	at time.Time
+}
+
+func (e *lossError) Unwrap() error { return e.error }
+
+// LostAt lets the engine find the hosts that were lost together.
+func (e *lossError) LostAt() time.Time { return e.at }
 
 func (r *remote) lostErr(err error) error {
 	r.mu.Lock()
@@ -143,17 +154,33 @@ func (r *remote) sendKeepAlives(every time.Duration) {
 	}
 }
 
-func (r *remote) hangUp() {
-	for _, client := range slices.Backward(r.clients) {
+func closeAll(clients []*ssh.Client) {
+	for _, client := range slices.Backward(clients) {
 		client.Close()
 	}
 }
 
-func (r *remote) close() error {
+// hangUp closes the connection to the machine. Those to its jump hosts stay, unless they do not answer either.
+func (r *remote) hangUp() {
+	go r.client().Close()
+	select {
+	case <-r.gone:
+	case <-time.After(lateAnswer):
+		closeAll(r.clients)
+	}
+}
+
+func (r *remote) close() error { return r.end(func() { closeAll(r.clients) }) }
+
+// closeExceptJumpHosts is close for a connection that is to be replaced.
+func (r *remote) closeExceptJumpHosts() error { return r.end(r.hangUp) }
+
+// end calls hangUp, and waits for the sessions.
+func (r *remote) end(hangUp func()) error {
 	r.once.Do(func() {
 		r.setLostErr(errors.New("the connection is closed"))
 		close(r.done)
-		r.hangUp()
+		hangUp()
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)

@@ -11,10 +11,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/crypto/ssh"
-	"golang.org/x/crypto/ssh/agent"
 
 	"certbook/engine/host/openssh"
 	"certbook/engine/system"
@@ -42,7 +40,7 @@ type foundKey struct {
 // keyring collects the keys for a hop. For untimed see pausableTimeout.
 func (p *hop) keyring(ctx context.Context, opt SSHOptions, untimed func(func())) (*keyring, error) {
 	k := &keyring{}
-	held := k.askAgent(p.Agent, p.ConnectTimeout)
+	held := k.askAgent(ctx, p.Agent, p.ConnectTimeout, untimed)
 	var certificates []*ssh.Certificate
 	for _, name := range p.CertificateFiles {
 		certificates = append(certificates, certificate(name))
@@ -151,26 +149,6 @@ func findKey(list []ssh.Signer, public ssh.PublicKey) ssh.Signer {
 		}
 	}
 	return nil
-}
-
-// askAgent returns the agent's keys, or none if there is an error.
-func (k *keyring) askAgent(socket string, patience time.Duration) []ssh.Signer {
-	if socket == "" {
-		return nil
-	}
-	conn, err := net.Dial("unix", socket)
-	if err != nil {
-		k.tried = append(k.tried, "agent (not reachable at "+socket+")")
-		return nil
-	}
-	k.agent = conn
-	_ = conn.SetDeadline(time.Now().Add(patience)) // A Unix socket supports deadlines.
-	signers, err := agent.NewClient(conn).Signers()
-	_ = conn.SetDeadline(time.Time{}) // The agent may ask the user before it signs.
-	if err != nil {
-		k.tried = append(k.tried, "agent ("+err.Error()+")")
-	}
-	return signers
 }
 
 func (k *keyring) close() {

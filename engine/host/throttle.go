@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -34,7 +35,7 @@ const maxLogins = 2
 const quickAnswer = 500 * time.Millisecond
 
 // errDropped is returned if a server closes the connection without an SSH greeting.
-var errDropped = errors.New("turned away")
+var errDropped = display.Errorf("the server closes the connection before the login")
 
 // throttled contains the servers that have closed connections. Each channel has
 // maxLogins slots.
@@ -121,10 +122,12 @@ type greetingConn struct {
 	net.Conn
 	mu       sync.Mutex
 	received []byte
+	hasEnded atomic.Bool // The other side has closed the connection.
 }
 
 func (c *greetingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
+	c.hasEnded.Store(isHangUp(err))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.received = append(c.received, b[:min(n, 32-len(c.received))]...)

@@ -37,7 +37,8 @@ type process struct {
 	stdout        io.Writer
 	stderr        io.Writer
 
-	endsWithCertbook bool // The program has a mark, and must not outlive this process; see orphans.go.
+	commandList      string // A program with a mark is entered in this list, unless it is ""; see lock_commands.go.
+	endsWithCertbook bool   // The program has a mark, and must not outlive this process; see orphans.go.
 
 	exited <-chan struct{} // It is closed when the program has exited, and may be nil; see background.go.
 }

@@ -18,9 +18,10 @@ func readyArg(printsReady bool) string {
 	return ""
 }
 
-// wrap returns the argv that runs argv through wrapScript. Without an exitWord, that prints no markers.
-func (h *Host) wrap(argv, env []string, stdinSize int64, exitWord string) []string {
-	w := []string{"sh", "-c", wrapScript, "sh", exitWord, strconv.FormatInt(stdinSize, 10), h.actAs, h.commandList()}
+// wrap returns the argv that runs argv through wrapScript. Without an exitWord, that prints no markers. Without an id,
+// the host does not keep the exit code.
+func (h *Host) wrap(argv, env []string, stdinSize int64, exitWord, id string) []string {
+	w := []string{"sh", "-c", wrapScript, "sh", exitWord, strconv.FormatInt(stdinSize, 10), h.actAs, h.commandList(), id}
 	w = append(w, env...)
 	w = append(w, "--")
 	return append(w, argv...)

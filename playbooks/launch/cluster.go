@@ -178,6 +178,7 @@ func (c *Cluster) dialer(inv *schema.Inventory, plan *engine.Plan) *connect.Dial
 		Inventory:    inv,
 		Plan:         plan,
 		Memory:       &c.connections,
+		Runs:         c.runs(),
 		AcceptNew:    c.opt.AcceptNew,
 		SSHConfig:    c.opt.SSHConfig,
 		Sandbox:      c.opt.Sandbox,

@@ -5,8 +5,9 @@
 # Parents come first: a shell that outlives its child would go on with its next command.
 family() { # MARK, prints NUMBER/START of each process
 	{
+		# With -F, the grep of busybox would stop at the first NUL byte.
 		# shellcheck disable=SC2062 # the pattern is what grep reads; these are files
-		printf '%s\n' "CERTBOOK_COMMAND=$1" | grep -lsF -f - -- /proc/[0-9]*/environ
+		printf '%s\n' "CERTBOOK_COMMAND=$1" | grep -ls -f - -- /proc/[0-9]*/environ
 		grep -s . /proc/[0-9]*/stat
 	} | awk '
 		{ split($0, at, "/"); id = at[3] }

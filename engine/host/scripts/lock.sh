@@ -16,9 +16,11 @@
 #	locked                     it holds the lock now
 #
 # Then it answers "beat", "mark" (changes have started) and "hold" (does it still hold the lock?)
-# with "alive", and "free" with "freed". CONTENT is base64. At the end of its input, or if it
-# receives nothing but "hold" for PATIENCE seconds, it exits without changing the file, which is
-# then an abandoned lock.
+# with "alive". It answers "code ID" with the exit code of that command, or with an empty line.
+# "free" empties the file, "back" restores it as it was found, and both are answered with "freed".
+#
+# CONTENT is base64. At the end of its input, or if it receives nothing but "hold" for PATIENCE
+# seconds, it exits without changing the file, which is then an abandoned lock.
 #
 # The file is emptied, not removed, so that its name always refers to the locked file. Programs
 # that may outlive the script do not have the file open (9>&-). dd syncs only that file. sync can
@@ -62,12 +64,13 @@ flock -w "$wait" 9 || {
 	tell held
 	exit 0
 }
-end_commands "$dir"/commands-*
 if [ -n "$list" ]; then
 	identify
 	printf 'lock %s\n' "$self" 2>/dev/null >"$list" || [ -e "$list" ] || die "cannot write $list"
 fi
+found=
 if [ -s "$file" ]; then
+	found=$(head -c 4096 -- "$file") last_seen=$(stat -c %.9Y -- "$file")
 	tell left
 	case $(hear) in
 	take) ;;
@@ -78,20 +81,27 @@ if [ -s "$file" ]; then
 		;;
 	esac
 fi
+end_commands "$list" "$dir"/commands-*
 keep "$line"
 echo locked
 while :; do
-	word=$(hear) || {
-		# If the input has ended and not timed out, the wrappers have heard of that too, and end their commands.
-		[ $? != 124 ] || end_commands "$list"
-		die "no heartbeat from the run's process"
-	}
+	word=$(hear) || die "no heartbeat from the run's process"
 	# shellcheck disable=SC3013 # dash, bash and busybox have -ef
 	[ "$file" -ef "/proc/$$/fd/9" ] || die "$file was removed or replaced"
 	[ -z "$list" ] || [ -e "$list" ] || die "$list was removed"
 	case $word in
 	beat) touch -c -- "$file" 9>&- ;;
 	mark) keep "$marked" ;;
+	"code "*)
+		printf '%s\n' "$(sed -n "/^$word /{s///p;q;}" "${list:-/dev/null}")"
+		continue
+		;;
+	back) # The list stays, because it has the exit codes of the other run.
+		keep "$found"
+		touch -c -d "@$last_seen" -- "$file" 9>&-
+		echo freed
+		exit 0
+		;;
 	free)
 		rm -f -- "$list"
 		keep ""

@@ -1,11 +1,13 @@
 #!/bin/sh
 # Ends the local commands that are still running when standard input ends; see orphans.go.
-# A line "MARK GROUP" says that a command has started, and a line "MARK" that it has ended.
+# A line "MARK NUMBER/START" says that a command has started, and a line "MARK" that it has ended.
+# A suspended run cannot send the second line, so the process must also still exist.
 . ./end.sh
 awk '
-	NF == 2 { group[$1] = $2 }
-	NF == 1 { delete group[$1] }
-	END { for (mark in group) print mark, group[mark] }
-' | while read -r mark group; do
-	end "$mark" "$group" 4>&2 &
+	NF == 2 { process[$1] = $2 }
+	NF == 1 { delete process[$1] }
+	END { for (mark in process) print mark, process[mark] }
+' | while read -r mark process; do
+	case $process in */*) [ -n "$(living "$process")" ] || continue ;; esac # Without /proc, there is no START.
+	end "$mark" "${process%/*}" 4>&2 &
 done

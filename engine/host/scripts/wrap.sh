@@ -1,13 +1,13 @@
 #!/bin/sh
 # Runs a program with an environment and SIZE bytes of standard input.
 #
-#	wrap.sh SAY SIZE USER LIST NAME=VALUE... -- PROGRAM ARGUMENT...
+#	wrap.sh SAY SIZE USER LIST ID NAME=VALUE... -- PROGRAM ARGUMENT...
 #
 # It keeps watching standard input, which ends if the connection is lost or the other side closes
 # it, and then ends the program. After printing that it is running (SAY, ready.sh) it waits for the
 # word go, so that a command that was cancelled by then never starts. After the program has exited, it
 # prints SAY as a marker; see background.go. If LIST is not empty, the program is entered in that file;
-# see lock_commands.go.
+# see lock_commands.go. If ID is not empty either, so is its exit code.
 #
 # The left side of the pipe is the watcher. It prints its process ID, so that the right side can end
 # it with SIGPIPE, the only signal that no shell reports. If PROGRAM runs as a user (USER), the
@@ -16,10 +16,10 @@
 . ./end.sh
 
 [ -z "$1" ] || read -r _ || exit 125
-exit_word=$1 n=$2 user=$3 certbook_list=$4 mark=
+exit_word=$1 n=$2 user=$3 certbook_list=$4 certbook_once=$5 mark=
 read -r certbook_id </proc/sys/kernel/random/uuid
 [ -n "$user" ] || mark=$certbook_id
-shift 4
+shift 5
 enter() { [ ! -e "$certbook_list" ] || printf '%s\n' "$*" >>"$certbook_list"; } 2>/dev/null
 if [ -n "$certbook_list" ]; then
 	identify
@@ -48,6 +48,7 @@ exec 3<&0
 	if [ "$n" != 0 ]; then head -c "$n" <&3; fi
 	exec 4>&2 >/dev/null 2>&1
 	read -r _ <&3
+	[ -z "$certbook_once" ] || enter cut "$certbook_once"
 	if [ "$group" -gt 1 ]; then end "$mark" "$group"; fi
 } | {
 	exec 3<&-
@@ -55,6 +56,7 @@ exec 3<&0
 	if [ -n "$mark" ]; then export CERTBOOK_COMMAND="$mark"; else trap : TERM; fi
 	"$@"
 	code=$?
+	[ -z "$certbook_once" ] || enter code "$certbook_once" "$code"
 	enter exit "$certbook_id"
 	exec </dev/null
 	kill -s PIPE "$watcher"

@@ -49,12 +49,13 @@ clean() {
 }
 # A cancelled write loses its input and gets a signal at about the same time. The signal must not end rm.
 finish() {
-	trap '' HUP INT TERM
+	trap '' HUP INT PIPE TERM
 	clean
 }
 trap finish EXIT
 trap 'finish; exit 129' HUP
 trap 'finish; exit 130' INT
+trap 'finish; exit 141' PIPE # After a lost connection, nobody reads the error message.
 trap 'finish; exit 143' TERM
 
 labels=

@@ -16,7 +16,10 @@ import (
 	"certbook/actions/certs"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/engine/audit"
+	"certbook/engine/history"
 	"certbook/engine/host"
+	"certbook/internal/dialing"
 	"certbook/schema"
 )
 
@@ -25,6 +28,7 @@ type Dialer struct {
 	Inventory *schema.Inventory
 	Plan      *engine.Plan // nil if the hosts are only read
 	Memory    *Memory
+	Runs      history.Dir // It has the logs of this controller.
 
 	// MayBeOff are hosts that the user has left out. Each gets one short try, and if that fails, no other.
 	MayBeOff []string
@@ -68,7 +72,7 @@ func (d *Dialer) Dial(ctx context.Context, name string) (engine.Machine, error) 
 	if _, listed := d.Inventory.Hosts[name]; name == engine.Controller && !listed {
 		return host.Local(ctx, host.LocalOptions{CommandTimeout: -1})
 	}
-	h, err := d.connect(ctx, name)
+	h, err := d.connect(dialing.From(ctx, d), name)
 	if err != nil {
 		return nil, Error{err, name}
 	}
@@ -79,6 +83,22 @@ func (d *Dialer) Dial(ctx context.Context, name string) (engine.Machine, error) 
 		}
 	}
 	return h, nil
+}
+
+// IsRunning implements [dialing.Controller].
+func (d *Dialer) IsRunning(run string) bool {
+	if !history.IsID(run) {
+		return false
+	}
+	isRunning, _ := audit.Running(d.Runs.Log(run)) // The run of another controller has no log here.
+	return isRunning
+}
+
+// BeginLogin implements [dialing.Controller]. A password may have been changed since the run began, so one host has to
+// try it again for all.
+func (d *Dialer) BeginLogin(host string) (end func(isAccepted, isRejected bool)) {
+	d.Memory.trials.forgetAccepted()
+	return func(isAccepted, isRejected bool) { d.Memory.trials.decide(host, isAccepted, isRejected) }
 }
 
 // mayLackRoot reports whether the plan reads keys on a host where nothing has made sure that

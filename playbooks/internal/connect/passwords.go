@@ -7,8 +7,8 @@ import (
 
 	"certbook/engine/host"
 	"certbook/engine/host/openssh"
+	"certbook/internal/dialing"
 	"certbook/schema/display"
-	"certbook/schema/lazy"
 )
 
 // needsSecrets reports whether the run may send secrets to a host: its own, or those of another
@@ -94,14 +94,10 @@ func (d *Dialer) tryPassword(ctx context.Context, host, use, password string, er
 	return password, nil
 }
 
-// asksPassword matches prompts for the login password. Others ask for a one-time code or a new
-// password.
-var asksPassword = lazy.Regexp(`^(?i:password(?: for [^ :]+)?|[^ :]+'s password): *$`)
-
 // answer answers a prompt of a host's SSH server, or of a jump host's.
 func (d *Dialer) answer(ctx context.Context, q host.Question) (string, error) {
 	switch {
-	case q.Echo || !asksPassword().MatchString(strings.TrimSpace(q.Text)):
+	case !dialing.AsksForPassword(q.Text, q.Echo):
 		return d.Prompter.Code(ctx, fmt.Sprintf("%s@%s: %s", q.User, q.Address, strings.TrimRight(q.Text, ": \n")), host.ErrNobodyToAsk)
 	case q.Jump:
 		return d.Prompter.Password(ctx, fmt.Sprintf("password for %s@%s", q.User, q.Address), host.ErrNobodyToAsk)

@@ -72,3 +72,16 @@ func TestWrongPasswordIsTriedOnce(t *testing.T) {
 		require.EqualValues(t, 6, given.Load()+refused.Load())
 	}
 }
+
+func TestAChangedPasswordIsTriedOnOneHostOnly(t *testing.T) {
+	d := &Dialer{Memory: &Memory{}}
+	logIn := func(name string, isAccepted, isRejected bool) error {
+		defer d.BeginLogin(name)(isAccepted, isRejected)
+		_, err := d.tryPassword(t.Context(), name, "ops", "secret", nil)
+		return err
+	}
+	require.NoError(t, logIn("m1", true, false))
+	require.NoError(t, logIn("m2", false, false), "this host is booting")
+	require.NoError(t, logIn("m3", false, true))
+	require.ErrorContains(t, logIn("m1", false, true), "m3 rejected the password")
+}

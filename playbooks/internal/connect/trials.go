@@ -3,6 +3,7 @@ package connect
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync"
 
 	"certbook/engine/host"
@@ -56,13 +57,25 @@ func (t *passwordTrials) begin(ctx context.Context, key, name string) error {
 // end is called with the result of connecting to a host. That decides whether the passwords that
 // this host was the first to try are right, unless err has another cause.
 func (t *passwordTrials) end(name string, err error) {
+	t.decide(name, err == nil, errors.Is(err, host.ErrAuth) || errors.Is(err, host.ErrSudo))
+}
+
+// forgetAccepted puts the passwords that have worked on trial again.
+func (t *passwordTrials) forgetAccepted() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.byPassword, func(_ string, one *trial) bool { return one.accepted })
+}
+
+// decide ends the trials of a host. If it has neither accepted nor rejected a password, another host may try that.
+func (t *passwordTrials) decide(name string, isAccepted, isRejected bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for key, one := range t.byPassword {
 		if one.host != name || one.accepted || one.rejected {
 			continue
 		}
-		one.accepted, one.rejected = err == nil, errors.Is(err, host.ErrAuth) || errors.Is(err, host.ErrSudo)
+		one.accepted, one.rejected = isAccepted, isRejected
 		if !one.accepted && !one.rejected {
 			delete(t.byPassword, key)
 		}

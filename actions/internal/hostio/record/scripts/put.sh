@@ -35,6 +35,7 @@ if [ -z "$kind" ]; then
 fi
 stage=$(mktemp -d -- "${path%/*}/.certbook.XXXXXXXXXX")
 trap 'rm -rf -- "$stage"' EXIT
+trap 'exit 143' HUP PIPE TERM # A lost connection sends these signals, which would skip the trap above.
 remove_default_acl "$stage"
 copy_entry "$source" "$stage/new"
 set_attributes "$stage/new"

@@ -28,6 +28,7 @@ state() {
 if [ -z "$other" ] || [ "$(state "$other")" != "$(state "$1")" ]; then other=$1; fi
 stage=
 trap '[ -z "$stage" ] || rm -rf -- "$stage"' EXIT
+trap 'exit 143' HUP PIPE TERM # A lost connection sends these signals, which would skip the trap above.
 for file; do
 	[ "$(stat -c %i -- "$file")" != "$(stat -c %i -- "$other")" ] || continue
 	[ "$(state "$other")" = "$(state "$file")" ] || continue
