@@ -31,16 +31,24 @@ func TestFindings(t *testing.T) {
 	require.Equal(t, 4, told, "each is in the log where it was found")
 }
 
-// TestLostConnectionIsNoFinding has an action that takes whatever goes wrong for a problem on its host.
-func TestLostConnectionIsNoFinding(t *testing.T) {
-	plays := one("  - {id: home, action: try, with: {key: a}}\n")
-	w := newWorld()
-	w.keys["m1/a"] = "bad"
-	w.hook["m1 get a"] = func(context.Context) error {
-		w.gone["m1"] = true
-		return nil
+// blameAction takes whatever goes wrong for a problem on its host.
+type blameAction struct{ tryAction }
+
+func (a *blameAction) Check(ctx context.Context, p engine.Probe) (res engine.Result, _ error) {
+	if _, err := a.tryAction.Check(ctx, p); err != nil {
+		res.Findings = []engine.Finding{{What: a.Key + " is missing", Cure: "mend it"}}
 	}
-	rep := w.run(t, plays)
+	return res, nil
+}
+
+func TestLostConnectionIsNoFinding(t *testing.T) {
+	w := newWorld()
+	w.cutAt("get a", false)
+	c := compiler(t, one("  - {id: home, action: blame, with: {key: a}}\n"))
+	c.Registry["blame"] = engine.Spec{New: func(engine.Workspace) engine.Action { return &blameAction{} }}
+	plan, err := c.Compile()
+	require.NoError(t, err)
+	rep := w.runner().Run(t.Context(), plan, engine.Origin{})
 	require.ErrorContains(t, rep.Err, "the connection is closed")
 	require.Equal(t, engine.StatusFailed, rep.Steps["m1"][0].Status)
 	require.Empty(t, rep.Hosts["m1"].Findings)

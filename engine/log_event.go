@@ -85,7 +85,7 @@ type Event struct {
 	Outcome   Outcome        `json:"outcome,omitempty"`
 	Origin    *Origin        `json:"origin,omitempty"`    // on run-started
 	Outputs   map[string]any `json:"outputs,omitempty"`   // of a step, unless they may be secret: those that other steps use, or all if they are evidence
-	Ended     bool           `json:"ended,omitempty"`     // on host-finished: all steps of the play have finished there
+	Ended     bool           `json:"ended,omitempty"`     // on host-finished: all steps of the play have finished there; on step-failed: only the host saw the command end
 	Until     time.Time      `json:"until,omitzero"`      // on step-waiting: when the step gives up; on step-retry: when it tries again; on step-ok: see Result.Until
 	Disabled  bool           `json:"disabled,omitempty"`  // on step-skipped: an overlay disables it
 	Due       time.Time      `json:"due,omitzero"`        // of a step: when a run will next have something to do on the host
@@ -103,7 +103,7 @@ type Event struct {
 	Harmless  bool           `json:"harmless,omitempty"`  // on step-intent of a step at a place: it leaves nothing to undo
 	Overlay   string         `json:"overlay,omitempty"`   // at the end of a step that an overlay of the user has inserted, unless it only reads: its title, or its ID
 	Finally   bool           `json:"finally,omitempty"`   // with Overlay: the step is one of those that always run at the end
-	Waits     bool           `json:"waits,omitempty"`     // on run-finished: see Report.AttentionOnly; on step-failed: the step is a closed gate
+	Waits     bool           `json:"waits,omitempty"`     // on run-finished: see Report.AttentionOnly; on step-failed: the step is a closed gate; on run-started: a person answers its confirm steps
 	Stopped   string         `json:"stopped,omitempty"`   // on run-finished: only gates have ended it, which were "closed" or "declined"
 	Guards    string         `json:"guards,omitempty"`    // at the end of a gate, or of the first step that it holds back: the rest of the "play" or of the "run"
 	Locked    bool           `json:"locked,omitempty"`    // on run-finished: it has failed because another run was working

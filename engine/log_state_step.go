@@ -25,11 +25,13 @@ type loggedStep struct {
 	uncertain    bool // Nobody saw its last Apply end, or its last Revert succeed.
 	unverified   bool // The step has not succeeded since it last began a change.
 	losses       int  // The step was cut off so often in a row because its host was lost.
+	endedUnseen  bool // see resume.History
 	harmless     bool // see Event.Harmless
 	reverted     bool
 	wroteFiles   bool // see resume.History
 	revertGaveUp bool // The step has failed with on_error: warn, and could not be reverted.
 
+	try     int       // It is the number of the try that has last set out to change something.
 	intent  []Change  // what it last set out to change
 	applied []Attempt // the attempts that may have changed something and were not reverted, oldest first
 }
@@ -43,6 +45,14 @@ func (s *loggedStep) lastApplied() *Attempt {
 		return nil
 	}
 	return &s.applied[len(s.applied)-1]
+}
+
+// cutTry returns the change that a lost connection has cut off, unless a rollback has worked on it since.
+func (s *loggedStep) cutTry() cutTry {
+	if isOpen := s.losses > 0 && s.uncertain && s.UndoneAt < s.IntentAt && len(s.applied) > 0; !isOpen {
+		return cutTry{}
+	}
+	return cutTry{changes: s.intent, run: s.lastApplied().Run, attempt: s.try}
 }
 
 // addStepEvent folds an event into the state of its step.
@@ -123,6 +133,7 @@ func (op *loggedOperation) beginChange(s *loggedStep, e Event) {
 	}
 	s.IntentAt = op.eventNumber
 	s.intent = e.Changes
+	s.try = e.Attempt
 	s.status = ""
 	s.failed = false
 	s.revertGaveUp = false
@@ -155,6 +166,7 @@ func (op *loggedOperation) endStep(s *loggedStep, e Event) {
 	if e.Kind == StepOK || e.Kind == StepChanged {
 		s.unverified = false
 	}
+	s.endedUnseen = e.Ended
 	s.losses++
 	if !e.Lost {
 		s.losses = 0

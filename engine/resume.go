@@ -38,6 +38,7 @@ type earlierStep struct {
 	workspace     string    // see PlannedStep
 	wasRolledBack bool      // The step has made changes, and none of them is left.
 	unverified    bool      // see loggedStep
+	cut           cutTry    // The step goes on from this try.
 	digest        string
 	findings      []Finding
 }
@@ -104,7 +105,12 @@ func (e *earlierAttempts) addSteps(before *Past, play *PlannedPlay, decisions re
 		for _, step := range stepsOn(host, play.Steps, play.Finally) {
 			key := resume.StepKey{Host: host, Step: step.ID}
 			logged := before.stepOf(play, step, host)
+			cut := logged.cutTry()
+			if slices.Contains(before.Again, host+"/"+step.ID) {
+				cut = cutTry{}
+			}
 			e.steps[key] = earlierStep{
+				cut:           cut,
 				verdict:       decisions.Steps[key].Verdict,
 				applied:       logged.toRevert(step, host),
 				revertGaveUp:  logged.revertGaveUp,

@@ -114,16 +114,17 @@ var resumeStatus = map[Status]resume.Status{
 // history returns what the logs say about the step.
 func (s *loggedStep) history(step *PlannedStep, host string, reads outputReads) resume.History {
 	h := resume.History{
-		Reached:    s.play != "",
-		Status:     resumeStatus[s.status],
-		Failed:     s.failed,
-		Applied:    len(s.toRevert(step, host)) > 0,
-		Uncertain:  s.uncertain,
-		Losses:     s.losses,
-		Reverted:   s.reverted,
-		Postponed:  s.postponed != "",
-		WroteFiles: s.wroteFiles,
-		Times:      s.Times,
+		Reached:     s.play != "",
+		Status:      resumeStatus[s.status],
+		Failed:      s.failed,
+		Applied:     len(s.toRevert(step, host)) > 0,
+		Uncertain:   s.uncertain,
+		Losses:      s.losses,
+		EndedUnseen: s.endedUnseen,
+		Reverted:    s.reverted,
+		Postponed:   s.postponed != "",
+		WroteFiles:  s.wroteFiles,
+		Times:       s.Times,
 	}
 	h.OutputMissing, h.FinallyNeedsOutput = reads.missing(step, step.secrets.JoinOutputs(s.outputs))
 	for _, change := range s.intent {

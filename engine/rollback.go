@@ -292,6 +292,7 @@ func (s *stepRun) reapply(ctx context.Context, a *appliedStep) bool {
 	follower := a.action.(Follower)
 	recallLoggedState(follower, a.earlier)
 	follower.Follow()
+	s.action = follower
 	attempts := max(a.step.Retry.Attempts, reapplyAttempts)
 	for s.attempt = 1; ; s.attempt++ {
 		err = s.tryDespiteCuts(ctx, func() error {

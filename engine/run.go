@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"certbook/engine/internal/forecast"
@@ -144,6 +145,10 @@ type execution struct {
 	others   []*hostState  // hosts that no play works on: --limit excludes them, or only steps of other hosts run there
 	finished []*hostState  // hosts that an earlier attempt has finished, but may have left locked
 	observed observedHosts // the connections through which steps read other hosts than their own
+
+	waits          hostWaits
+	isLockedOut    bool        // The run has not got the lock of a host.
+	hasBegunChange atomic.Bool // A step has got past the check of a lock.
 
 	began    time.Time // when this attempt has started
 	isRepair bool      // 'certbook repair' has started the run.

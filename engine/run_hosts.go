@@ -168,12 +168,13 @@ func (x *execution) close(ctx context.Context) {
 	for _, name := range slices.Sorted(maps.Keys(x.hosts)) {
 		all = append(all, x.hosts[name])
 	}
+	wasRefused := x.wasRefused(all)
 	var closing sync.WaitGroup
 	closing.Go(x.observed.close)
 	for _, h := range all {
 		if h.conn != nil {
 			closing.Go(func() {
-				x.unlock(ctx, h)
+				x.unlock(ctx, h, wasRefused)
 				_ = h.conn.Close() // nothing is pending on this connection
 			})
 		}

@@ -225,9 +225,11 @@ func (x *execution) lock(ctx context.Context) bool {
 		for _, h := range hosts {
 			h.conn.PrepareLock(ctx, holder)
 		}
+		hosts = x.takeoversLast(ctx, hosts)
 	}
 	for _, h := range hosts {
 		if err := x.lockHost(ctx, h, holder); err != nil {
+			x.isLockedOut = true
 			h.err = err
 			h.outcome = OutcomeUnchanged
 			x.emit(Event{Kind: HostLocked, Host: h.name, Error: err.Error()})
@@ -288,6 +290,7 @@ func (x *execution) lockHost(ctx context.Context, h *hostState, holder Holder) e
 	case err == nil:
 		h.lock = &hostLock{holder: holder}
 		h.lock.session.Store(&held)
+		return x.checkSameHost(held)
 	default:
 		err = fmt.Errorf("lock: %w", err)
 	}
@@ -297,7 +300,8 @@ func (x *execution) lockHost(ctx context.Context, h *hostState, holder Holder) e
 // checkLock checks before each change that this run still holds the host's lock.
 // Otherwise another run may be working there.
 func (r *recorder) checkLock(ctx context.Context) (err error) {
-	defer func() { r.s.hasPassedLock.CompareAndSwap(false, err == nil) }()
+	defer func() { r.s.hasPassedLock.CompareAndSwap(false, r.s.noteFailed(err) == nil) }()
+	r.s.hasBegunChange.CompareAndSwap(false, !r.locking)
 	if r.s.runsWithoutHost() {
 		return r.s.checkOwnLock(ctx, r.s.machine())
 	}
@@ -343,13 +347,16 @@ func (x *execution) lostLock(h *hostState, err error) error {
 }
 
 // unlock releases a host's lock, even after an interrupt.
-func (x *execution) unlock(ctx context.Context, h *hostState) {
+func (x *execution) unlock(ctx context.Context, h *hostState, wasRefused bool) {
 	if h.lock == nil {
 		return
 	}
 	hasAsked := false
 	err := x.despiteCuts(ctx, h, x.timeToUnlock(h), func() error {
 		hasAsked = true
+		if lock, ok := h.lock.held().(takenOverLock); ok && wasRefused {
+			return lock.GiveBack(context.WithoutCancel(ctx))
+		}
 		return h.lock.held().Release(context.WithoutCancel(ctx))
 	})
 	onlyAnswerWasLost := hasAsked && errors.Is(err, errLockChanged)

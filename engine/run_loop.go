@@ -28,6 +28,7 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 	}
 	if taker, ok := action.(noteTaker); ok && s.h.lock != nil {
 		taker.TakeNotes(ctx, s.h.host)
+		s.mayLackAnswer.Store(true) // No recorder has seen those requests.
 	}
 	if locker, ok := action.(RunLocker); ok {
 		res, err = s.acquire(ctx, locker)

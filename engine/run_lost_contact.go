@@ -37,10 +37,10 @@ func (x *execution) checkOwnLock(ctx context.Context, h *hostState) error {
 	return x.stillLocked(ctx, h, h.lock.held().Check)
 }
 
-// markLostContact returns the error of a try as a lostContactError, if the step's machine no longer answers. A program
-// that was seen to exit has failed by itself.
+// markLostContact returns the error of a try as a lostContactError, if the step's machine no longer answers. A try
+// whose requests were all answered has failed by itself.
 func (s *stepRun) markLostContact(ctx context.Context, err error) error {
-	isExplained := err == nil || isLostContact(err) || errors.As(err, new(*ExitError))
+	isExplained := isAnswer(err) || isLostContact(err) || !s.mayLackAnswer.Load()
 	if isExplained || !isLostContact(s.checkContact(ctx, s.machine())) {
 		return err
 	}

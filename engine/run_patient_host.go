@@ -20,7 +20,7 @@ func patiently[T any](ctx context.Context, p patientHost, request func() (T, err
 	losses := p.state.contact.losses.Load()
 	err = p.s.despiteCuts(ctx, p.state, p.s.reconnectTime(p.state), func() (err error) {
 		answer, err = request()
-		return err
+		return p.s.noteFailed(err)
 	})
 	if hasWaited := p.state.contact.losses.Load() != losses; hasWaited && p.state != p.s.h {
 		p.s.hasWaitedForPeer.Store(true)

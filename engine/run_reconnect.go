@@ -15,9 +15,15 @@ import (
 // run_repeat.go says what is repeated then, and run_lost_contact.go what happens if the host stays away.
 
 const (
-	firstReconnectPause   = time.Second
-	longestReconnectPause = 8 * time.Second // Firewalls such as ufw block an address that connects more often.
-	lastReconnectTime     = 5 * time.Second // An attempt that begins at the end of the wait may take this long.
+	// With these pauses, a run stays below 'ufw limit', which rejects the sixth connection within 30 seconds.
+	firstReconnectPause   = 2 * time.Second
+	longestReconnectPause = 16 * time.Second
+
+	// firstLoginPause follows a login that a host counts as failed. It doubles each time, because fail2ban bans after five.
+	firstLoginPause = 15 * time.Second
+
+	// longestLastAttempt leaves a person the time for a code or a touch. All else has the limit of ssh.connect_timeout.
+	longestLastAttempt = 2 * time.Minute
 )
 
 // reconnector is a Machine that can replace its connection. The package host describes these methods.
@@ -131,7 +137,13 @@ func (x *execution) regainContact(ctx context.Context, h *hostState, patience ti
 		patience, stop = 0, nil
 	}
 	began := x.Now()
-	intention := display.Message("trying to reconnect for up to %s", display.Duration(cmp.Or(patience, lastReconnectTime)))
+	patience = max(0, patience-x.waits.since(loss, began)).Round(time.Second)
+	x.waits.begin(began)
+	defer func() { x.waits.end(x.Now()) }()
+	intention := display.Message("trying to reconnect for up to %s", display.Duration(patience))
+	if patience == 0 {
+		intention = display.Message("trying once to reconnect")
+	}
 	x.emit(Event{Kind: ConnectionLost, Host: h.name, Error: loss.Error(), Message: intention, Until: began.Add(patience).UTC()})
 
 	waiting, cancel := untilInterrupted(ctx, stop)
@@ -175,14 +187,18 @@ func untilInterrupted(ctx context.Context, stop <-chan struct{}) (context.Contex
 // keepReconnecting tries at least once, and then until the deadline. It returns the error of the last attempt.
 func (x *execution) keepReconnecting(ctx context.Context, h *hostState, deadline time.Time) error {
 	conn := h.conn.(reconnector)
+	loginPause := firstLoginPause
 	for pause := firstReconnectPause; ; pause = min(2*pause, longestReconnectPause) {
-		limit := max(deadline.Sub(x.Now()), lastReconnectTime)
+		limit := max(deadline.Sub(x.Now()), longestLastAttempt)
 		attempt, cancel := context.WithTimeoutCause(ctx, limit, display.Errorf("the host does not answer"))
 		mayRetry, err := conn.Reconnect(attempt)
 		cancel()
 		if err == nil && h.lock != nil {
-			err = takeLockBack(ctx, h)
-			mayRetry = !errors.Is(err, errLockChanged)
+			mayRetry, err = takeLockBack(ctx, h)
+		}
+		if errors.As(err, new(interface{ CountsAsFailedLogin() })) {
+			pause = loginPause
+			loginPause *= 2
 		}
 		left := deadline.Sub(x.Now())
 		triesAgain := err != nil && mayRetry && left > 0 && x.Sleep(ctx, min(pause, left)) == nil
@@ -194,30 +210,37 @@ func (x *execution) keepReconnecting(ctx context.Context, h *hostState, deadline
 
 // takeLockBack locks a host again, if its lock still names this run. Any other run would have written its own name there,
 // and emptied the file at its end. Whoever takes a lock first ends the commands that were started under it.
-func takeLockBack(ctx context.Context, h *hostState) error {
+func takeLockBack(ctx context.Context, h *hostState) (mayRetry bool, err error) {
 	holder := h.lock.holder
-	if err := h.conn.(reconnector).EndLockSession(ctx, holder.Run); err != nil {
-		return err
+	found, err := h.conn.ReadLock(ctx)
+	switch {
+	case err != nil:
+		return true, err
+	case found == nil:
+		return false, errLockChanged
+	case found.Run != holder.Run:
+		mayBeGivenBack := found.Living && !found.Changed // That run may yet be refused.
+		return mayBeGivenBack, display.Errorf("%w: it is locked by %s", errLockChanged, found)
 	}
-	wasOwn := false
+	if err := h.conn.(reconnector).EndLockSession(ctx, holder.Run); err != nil {
+		return true, err
+	}
+	wasOwn := false // Another run may have come since the lock was read.
 	held, err := h.conn.Lock(ctx, holder, func(left Lock) error {
 		if wasOwn = left.Run == holder.Run; !wasOwn {
 			return errLockChanged
 		}
 		return nil
 	})
-	locked, isLocked := errors.AsType[*LockedError](err)
-	switch {
-	case isLocked && locked.Lock.Run != holder.Run:
-		return display.Errorf("%w: it is locked by %s", errLockChanged, locked.Lock)
-	case err != nil:
-		return err
-	case !wasOwn:
+	if err != nil {
+		return true, err
+	}
+	if !wasOwn {
 		_ = held.Release(ctx) // If this fails, the next run takes the lock over, because it records no change.
-		return errLockChanged
+		return false, errLockChanged
 	}
 	h.lock.session.Store(&held)
-	return nil
+	return true, nil
 }
 
 // endDeadSession frees a lock that is only held because its host has not heard that the connection is gone. It reports

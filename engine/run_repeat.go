@@ -18,28 +18,48 @@ import (
 // maxCuts is how often the same work may be cut off. After that, it is taken for the cause.
 const maxCuts = 5
 
+// cutTry is a try that was cut off after it had begun to act.
+type cutTry struct {
+	changes []Change
+	action  Action // It is nil if the try belongs to the run that this one resumes.
+
+	// These name such a try of an earlier run.
+	run     string
+	attempt int
+}
+
 // tryDespiteCuts calls try, which does the work of the step or of its rollback. If the connection is lost meanwhile, it
 // reconnects and calls try again, unless a resumed run would ask before that.
-func (s *stepRun) tryDespiteCuts(ctx context.Context, try func() error) error {
+func (s *stepRun) tryDespiteCuts(ctx context.Context, try func() error) (err error) {
 	if s.step.placed.Opens() && s.inFinally() { // Such a step only looks at the results of others.
 		return try()
 	}
 	warnings := s.warnings
 	needsRepair := false
+	s.once = onceCommands{results: map[string]commandResult{}, starts: map[string]int{}}
+	s.cut, s.earlier.cut = s.earlier.cut, cutTry{} // Only the first try goes on from the earlier run.
+	defer func() {
+		if isLostContact(err) && s.halted(ctx) {
+			s.h.noRollback = true // Ctrl-C rolls nothing back, not even the rest of the batch.
+		}
+	}()
 	for cuts := 1; ; cuts++ {
 		if err := s.awaitMachines(ctx); err != nil {
-			s.h.noRollback = s.h.noRollback || s.halted(ctx) // Ctrl-C rolls nothing back, not even the rest of the batch.
 			return err
 		}
 		wasCut, stalls := s.watchContact(ctx, s.machine()), s.stalls(s.machine())
 		s.hasActed = false
 		s.hasPassedLock.Store(false)
+		s.mayLackAnswer.Store(false)
 		var err error
 		if needsRepair {
 			err = s.repair(ctx)
 		}
 		if err == nil {
 			err = try()
+		}
+		if isUnseenEnd(err) {
+			return s.stopForQuestion(err)
 		}
 		if isLostContact(err) && !s.hasPassedLock.Load() { // The check of the lock has kept the first change from starting.
 			s.hasActed = false
@@ -60,13 +80,14 @@ func (s *stepRun) tryDespiteCuts(ctx context.Context, try func() error) error {
 // isSpoiled reports whether the result of a try says nothing about the step, because a connection was lost. That is so
 // even after a success, since an action may take a failed request for a missing file.
 func (s *stepRun) isSpoiled(ctx context.Context, err error, wasCut func() bool, stallsBefore int) bool {
-	commandHasEnded := s.runsCommand() && (err == nil || errors.As(err, new(*ExitError)))
-	isFinal := commandHasEnded || s.holdsRunLock || s.hasActed && s.step.asks()
-	if isFinal {
+	hasAllAnswers := !s.mayLackAnswer.Load() && !isLostContact(err)
+	commandHasEnded := s.runsCommand() && isAnswer(err)
+	restartHasFailed := len(s.once.results) > 0 && errors.As(err, new(*ExitError))
+	waitedTooLong := s.hasWaitedForPeer.Swap(false) && err != nil
+	if isFinal := hasAllAnswers && !waitedTooLong || commandHasEnded || restartHasFailed || s.holdsRunLock; isFinal {
 		return false
 	}
 	missesOwnHost := isLostContact(err) && s.mayReconnect(s.h) && s.h.knownLoss(ctx) != nil
-	waitedTooLong := s.hasWaitedForPeer.Swap(false) && err != nil
 	if wasCut() || missesOwnHost || waitedTooLong {
 		return true
 	}
@@ -86,39 +107,72 @@ func (s *stepRun) allowRepetition(ctx context.Context, cuts int, failure error) 
 	if !s.hasActed {
 		return nil
 	}
-	definition, isApplied := s.definitionOfWork()
-	if definition.ReadOnly {
+	s.cut.changes, s.cut.action = s.intent, s.action
+	if definition, _ := s.definitionOfWork(); definition.ReadOnly {
 		return nil
 	}
-	s.mu.Lock()
-	losses := s.replay.state().step(s.h.name, s.step.ID).losses + 1
-	s.mu.Unlock()
-	canEndFirstCopy := machine.lock != nil
-	if canEndFirstCopy && resume.MayRepeat(definition, isApplied, max(losses, s.cutChanges+1)) {
-		s.cutChanges++
-		s.isRepeatDue = true
-		return nil
+	if canEndFirstCopy := machine.lock != nil; !canEndFirstCopy {
+		return s.stopForQuestion(failure)
 	}
-	return lostContactError{s.stopForQuestion(ctx, failure)}
+
+	// To take the lock back ends what is left of the try. Otherwise that could have its effect after the user has looked.
+	if err := s.awaitMachines(ctx); err != nil {
+		if s.once.unseen == "" {
+			return err
+		}
+		return display.Errorf("%w; the command may still be running there, so make sure that it has ended before you check its effect", err)
+	}
+	if haveEnded, err := s.haveCommandsEnded(ctx); haveEnded || err != nil {
+		return s.markLostContact(ctx, err)
+	}
+	if !s.mayActAgain() {
+		return s.stopForQuestion(display.Errorf("the connection to %s was lost during this step, which no longer runs, and may not be safe to repeat", machine.name))
+	}
+	s.cutChanges++
+	// A resumed run counts these events, so that the step gets no further try there.
+	s.event(Event{Kind: StepRetry, Attempt: s.attempt, CutOff: true, Lost: true, Message: "it was cut off, and begins again"})
+	return nil
 }
 
-// stopForQuestion ends the command of a step that is not repeated, if it can reach the machine. Otherwise that could
-// still have its effect after the user has looked for it. It returns the error of the step.
-func (s *stepRun) stopForQuestion(ctx context.Context, failure error) error {
+// mayActAgain reports whether a change that was cut off is repeated without a question.
+func (s *stepRun) mayActAgain() bool {
+	s.mu.Lock()
+	losses := s.replay.state().step(s.h.name, s.step.ID).losses
+	s.mu.Unlock()
+	definition, isApplied := s.definitionOfWork()
+	seemsToCutConnection := s.once.starts[s.once.unseen] > 1
+	return !seemsToCutConnection && resume.MayRepeat(definition, isApplied, max(losses, s.cutChanges)+1)
+}
+
+// stopForQuestion returns the error of a step that is not repeated. Its host is left as a crash would leave it.
+func (s *stepRun) stopForQuestion(failure error) error {
 	machine := s.machine()
-	patience := s.reconnectTime(machine)
-	isStillNeeded := s.undoing || s.reverting || s.step.original.isUndo() || machine != s.h
-	if !isStillNeeded { // The host is left as a crash would leave it, so there is nothing to wait for.
-		patience = 0
-		defer func() { _ = machine.contact.giveUp(display.Errorf("the connection to %s was lost", machine.name)) }()
+	if isStillNeeded := s.undoing || s.reverting || s.step.original.isUndo() || machine != s.h; !isStillNeeded {
+		_ = machine.contact.giveUp(display.Errorf("the connection to %s was lost", machine.name))
 	}
-	if machine.lock == nil {
-		return failure
+	return lostContactError{failure}
+}
+
+// renewAction gives a repeated try a fresh action, because the old one may have drawn conclusions from requests that
+// have failed. One that has begun to change files or objects stays: its rollback and its outputs need what it has saved.
+func (s *stepRun) renewAction(ctx context.Context) error {
+	_, followsFiles := s.action.(Follower)
+	isRestart := followsFiles && s.step.spec.OnlyRestarts
+	savesNothing := isRestart || s.runsCommand() || s.step.definition(s.h.name).ReadOnly
+	wasCutWhileActing := s.cut.action != nil // Otherwise it knows why its last retry has failed.
+	if isRenewed := !s.wasApplied() || savesNothing && wasCutWhileActing; !isRenewed {
+		return nil
 	}
-	if s.regainContact(ctx, machine, patience) != nil {
-		return display.Errorf("%w; the host ends it within a minute, so wait that long before you check its effect", failure)
+	fresh, err := s.newAction()
+	if err != nil {
+		return err
 	}
-	return display.Errorf("the connection to %s was lost during this step, which no longer runs, and may not be safe to repeat", machine.name)
+	s.action = fresh
+	s.recallFirstState(ctx, fresh)
+	if isRestart && s.wasApplied() { // A rollback needs to know how the restart has ended.
+		s.applied().action = fresh.(Applier)
+	}
+	return nil
 }
 
 // runsCommand reports whether the step is a command, or the undo of one.
@@ -146,14 +200,7 @@ func (s *stepRun) awaitMachines(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.regainContact(ctx, s.machine(), s.patience(s.machine())); err != nil {
-		return err
-	}
-	if s.isRepeatDue { // A resumed run counts these events, so that the step gets no further try there.
-		s.isRepeatDue = false
-		s.event(Event{Kind: StepRetry, Attempt: s.attempt, CutOff: true, Lost: true, Message: "it was cut off, and begins again"})
-	}
-	return nil
+	return s.regainContact(ctx, s.machine(), s.patience(s.machine()))
 }
 
 // patience returns how long the step waits for a lost host: ssh.reconnect, or its argument within if that is longer.

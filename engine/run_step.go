@@ -46,7 +46,9 @@ type stepRun struct {
 	hasPassedLock    atomic.Bool // A change of that try has got past the check of the lock.
 	wasCutOff        bool        // An earlier try was cut off.
 	cutChanges       int         // So many tries were cut off after they had acted.
-	isRepeatDue      bool        // Such a try is about to be repeated, and the log does not say so yet.
+	cut              cutTry      // It is the last of them.
+	once             onceCommands
+	mayLackAnswer    atomic.Bool // A request of the latest try has failed, so a lost connection may explain its result.
 	holdsRunLock     bool        // The step has taken its lock, which it must not do twice.
 	hasWaitedForPeer atomic.Bool // The try has spent some of its time on reconnecting to another host.
 

@@ -19,6 +19,7 @@ func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 	err = s.explainResumeFailure(ctx, err)
 	failed := Event{Kind: StepFailed, Error: err.Error(), Attempt: s.attempt, Lost: isLostContact(err)}
 	failed.CutOff = failed.Lost || ctx.Err() != nil
+	failed.Ended = isUnseenEnd(err)
 	failed.NotStarted = s.notStarted(err)
 	hasLostOwnHost := failed.Lost && s.machine() == s.h && s.h.contact.givenUp.Load() != nil
 	if s.step.Warns && !hasLostOwnHost {

@@ -147,6 +147,9 @@ func (s *stepRun) doubtAboutProblems(ctx context.Context, res Result) error {
 	if len(res.Findings)+len(res.Warnings) == 0 {
 		return nil
 	}
+	if !s.mayLackAnswer.Load() {
+		return ctx.Err()
+	}
 	return s.requireContact(ctx, s.machine())
 }
 

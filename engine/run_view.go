@@ -113,6 +113,13 @@ func (v stepView) WasApplied() bool {
 	return v.s.intent != nil || source.plan.past.step(source.h.name, source.step.ID).unverified
 }
 
+func (v stepView) CutOff() (begun []Change, by Action) {
+	if v.s.hasActed {
+		return nil, nil
+	}
+	return v.s.cut.changes, v.s.cut.action
+}
+
 func (v stepView) HasAction(name string) bool {
 	hasAction := func(step *PlannedStep) bool { return step.Action == name && step.Off == "" }
 	return slices.ContainsFunc(v.s.plan.Plays, func(play PlannedPlay) bool {

@@ -30,7 +30,10 @@ func (s *stepRun) watched(ctx context.Context, step *PlannedStep, guards []Attem
 	if ownErr != nil {
 		return ownErr
 	}
-	return s.markLostContact(ctx, err)
+	if err = s.markLostContact(ctx, err); hasRun && isLostContact(err) {
+		return nil // The command has succeeded. Its record stays as a crash would leave it.
+	}
+	return err
 }
 
 // watchedTry is [stepRun.checkAndApply] for the step's action under a watch, which also covers the repetitions after
@@ -44,11 +47,10 @@ func (s *stepRun) watchedTry(ctx context.Context) (applied bool, res Result, err
 		guards = s.guardsAmong(s.h.applied)
 	}
 	try := func() (err error) {
-		if s.wasCutOff && !s.wasApplied() { // The action may have drawn conclusions from requests that have failed.
-			if s.action, err = s.newAction(); err != nil {
+		if s.wasCutOff {
+			if err := s.renewAction(ctx); err != nil {
 				return err
 			}
-			s.recallFirstState(ctx, s.action)
 		}
 		applied, res, err = s.checkAndApply(ctx, s.action)
 		return err

@@ -93,6 +93,12 @@ func (m *machine) Lock(ctx context.Context, by engine.Holder, take func(engine.L
 	return held{m}, ctx.Err()
 }
 
+func (m *machine) ReadLock(context.Context) (*engine.Lock, error) {
+	m.w.mu.Lock()
+	defer m.w.mu.Unlock()
+	return m.w.locks[m.name], nil
+}
+
 type held struct{ m *machine }
 
 func (h held) Check(context.Context) error {

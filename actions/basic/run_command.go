@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -184,7 +185,7 @@ func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 
 // Apply implements engine.Applier.
 func (a *RunCommand) Apply(ctx context.Context, h engine.Host) error {
-	err := a.run(ctx, h.Exec)
+	err := a.run(contract.WithOnce(ctx, contract.Once{NeedsOutput: a.judgesOutput()}), h.Exec)
 	exit, ok := errors.AsType[*engine.ExitError](err)
 	a.started = a.started || !ok || !exit.NotStarted
 	a.absent = !a.started
@@ -194,6 +195,17 @@ func (a *RunCommand) Apply(ctx context.Context, h engine.Host) error {
 	}
 	a.ran = true
 	return nil
+}
+
+// judgesOutput reports whether failed_when or changed_when needs more than the exit code.
+func (a *RunCommand) judgesOutput() bool {
+	return slices.ContainsFunc([]string{a.FailedWhen, a.ChangedWhen}, func(text string) bool {
+		if isDefault := text == "rc != 0" || text == "true"; isDefault { // This saves compiling them for every command.
+			return false
+		}
+		_, err := language.CompileProgram(text, expr.Env(map[string]any{"rc": 0}))
+		return err != nil
+	})
 }
 
 // withLeftover adds to the error of the command that it has left the path in Creates. A new run cannot tell that
@@ -237,7 +249,7 @@ func (a *RunCommand) Rollback() engine.Rollback {
 func (a *RunCommand) Revert(ctx context.Context, h engine.Host) error {
 	undo := a.command()
 	undo.Argv = a.Undo
-	_, err := h.Exec(ctx, undo)
+	_, err := h.Exec(contract.WithOnce(ctx, contract.Once{}), undo)
 	return err
 }
 

@@ -117,3 +117,10 @@ func TestConfirm(t *testing.T) {
 	require.ErrorIs(t, (&Confirm{Message: "go on?", operator: Operator{Ask: ask}}).Apply(t.Context(), f), failure)
 	require.Empty(t, f.Calls())
 }
+
+func TestWhichConditionsNeedTheOutput(t *testing.T) {
+	for text, needsIt := range map[string]bool{"rc != 0": false, "rc not in [0, 2]": false, `stderr != ""`: true, `rc > 0 || stdout contains "x"`: true} {
+		require.Equal(t, needsIt, (&RunCommand{FailedWhen: text, ChangedWhen: "true"}).judgesOutput(), text)
+		require.Equal(t, needsIt, (&RunCommand{FailedWhen: "rc != 0", ChangedWhen: text}).judgesOutput(), text)
+	}
+}

@@ -42,6 +42,7 @@ type RestartContainer struct {
 	drained         bool              // the API server was stopped before its etcd, and must still come up
 	noQuorum        bool              // Apply has given up, because etcd cannot get a quorum
 	notRunning      []string          // the components that had no process at the last Check
+	onlyAwaited     []string          // the components that a try has stopped before it was cut off
 	notStarted      string            // the component for which the step has waited in vain
 	node            startinputs.Node  // what the last Check has read
 	losesKeys       error             // why a repair leaves the restart of the API server to the user, or nil
@@ -207,6 +208,8 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 	res := engine.Result{Outputs: out}
 	a.node = startinputs.Node{Layout: layout, Runtime: c, Running: running}
 	a.awaitedReloads = nil
+	a.onlyAwaited = nil
+	stopped := a.stoppedBeforeCut(p, running)
 	a.adopt(ctx, p, layout, running)
 	a.notRunning = slices.DeleteFunc(slices.Clone(a.Components), func(component string) bool { return len(running.Of(component)) > 0 })
 	notParked := slices.Clone(a.Components)
@@ -225,6 +228,11 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 		change, done, err := a.judge(ctx, p, c, layout, m, running)
 		if err != nil {
 			return res, fmt.Errorf("%s: %w", component, err)
+		}
+		needsNoRestart := change == nil || slices.Contains(a.notRunning, component)
+		if begun, wasStopped := stopped[component]; wasStopped && needsNoRestart {
+			a.onlyAwaited = append(a.onlyAwaited, component)
+			change = &begun
 		}
 		if change != nil {
 			res.Changes = append(res.Changes, *change)
@@ -292,6 +300,13 @@ func (a *RestartContainer) Apply(ctx context.Context, h engine.Host) error {
 	return err
 }
 
+// prepareNotes makes room for what the step notes about its restarts.
+func (a *RestartContainer) prepareNotes() {
+	if a.restarted == nil {
+		a.restarted, a.outages = map[string]string{}, outages{}
+	}
+}
+
 func (a *RestartContainer) restartAll(ctx context.Context, h engine.Host) error {
 	layout, err := node.SurveyRunning(ctx, h)
 	if err != nil {
@@ -301,9 +316,7 @@ func (a *RestartContainer) restartAll(ctx context.Context, h engine.Host) error 
 	if err != nil {
 		return err
 	}
-	if a.restarted == nil {
-		a.restarted, a.outages = map[string]string{}, outages{}
-	}
+	a.prepareNotes()
 	a.drained = false
 	movedBack := false
 	for _, component := range a.Components {
@@ -384,6 +397,8 @@ func (a *RestartContainer) restart(ctx context.Context, h engine.Host, c node.Co
 		change, _, err := a.judge(ctx, h, c, layout, m, running)
 		switch {
 		case err != nil:
+		case slices.Contains(a.onlyAwaited, component):
+			stopped = append(stopped, m)
 		case change != nil:
 			stopped = append(stopped, m)
 			err = a.stop(ctx, h, c, layout, m, newestID(running, component))

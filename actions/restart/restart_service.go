@@ -36,6 +36,10 @@ type RestartService struct {
 	before  systemd.Unit
 	health  string // URL, or ""
 
+	began       time.Time // The step has called systemctl at this time.
+	continues   bool      // This try goes on from one that was cut off; see cut_off.go.
+	isRestarted bool      // That try has restarted the service, so this one only waits for it.
+
 	hasUntriedSettings bool     // The kubelet has never run with its present program, flags or configuration.
 	dependents         []string // These services require the unit, and were running before the step.
 
@@ -179,7 +183,7 @@ func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Resu
 	case u.Load == "not-found" || a.exitsAsBefore:
 		return engine.Result{}, nil
 	}
-	res, err := a.checkUnit(ctx, p, u)
+	res, err := a.checkAfterCut(ctx, p, u)
 	if err != nil {
 		return res, err
 	}

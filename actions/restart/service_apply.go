@@ -12,6 +12,7 @@ import (
 	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
@@ -48,6 +49,9 @@ func (a *RestartService) getsExecReload(ctx context.Context, p engine.Probe) boo
 
 // Apply implements engine.Applier.
 func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
+	if !a.continues {
+		a.began = time.Time{}
+	}
 	u, err := a.unit(ctx, h)
 	if err != nil {
 		return err
@@ -73,8 +77,10 @@ func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
 			return err
 		}
 	}
-	a.before = u
-	op := a.operationFor(u)
+	if !a.isRestarted {
+		a.before = u
+	}
+	op := a.operationFor(a.before)
 	err = a.withStamp(ctx, h, op, func() error { return a.load(ctx, h, op, kubelet) })
 	if a.exitsAsBefore = a.follows && a.failed && a.beforeRun == stateExiting; a.exitsAsBefore {
 		engine.Warn(ctx, display.Message("%s was already failing before the run: %v", a.Name, err))
@@ -83,8 +89,11 @@ func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
 	return startup.NotStarted(a.Name, err)
 }
 
-// load restarts or reloads the service, and waits until it is up.
-func (a *RestartService) load(ctx context.Context, h engine.Host, op operation, kubelet *startup.Watch) error {
+// command tells systemd to restart or reload the service.
+func (a *RestartService) command(ctx context.Context, h engine.Host, op operation) error {
+	if a.isRestarted {
+		return nil
+	}
 	mayBeAtStartLimit := a.failed || a.before.Active == "failed" || a.before.AwaitsRestart()
 	if mayBeAtStartLimit && op == restartUnit {
 		a.resetFailures(ctx, h)
@@ -92,14 +101,19 @@ func (a *RestartService) load(ctx context.Context, h engine.Host, op operation, 
 	if len(a.dependents) == 0 && a.before.HasDependents {
 		a.dependents = a.runningDependents(ctx, h)
 	}
-	began := time.Now()
-	err := a.systemctl(ctx, h, op)
+	a.began = cmp.Or(a.began, time.Now())
+	return a.systemctl(contract.WithOnce(ctx, contract.Once{}), h, op)
+}
+
+// load restarts or reloads the service, and waits until it is up.
+func (a *RestartService) load(ctx context.Context, h engine.Host, op operation, kubelet *startup.Watch) error {
+	err := a.command(ctx, h, op)
 	if a.failed = err != nil; !a.failed {
 		a.done = op
 		err = a.awaitUp(ctx, h, kubelet)
 	}
 	if err == nil && op == reloadUnit {
-		err = startup.RejectedReload(ctx, h, a.Name, began)
+		err = startup.RejectedReload(ctx, h, a.Name, a.began)
 		a.failed = err != nil
 	}
 	if err == nil {
@@ -110,7 +124,7 @@ func (a *RestartService) load(ctx context.Context, h engine.Host, op operation, 
 	if startup.IsBlocked(err) || ctx.Err() != nil {
 		return err
 	}
-	return startup.WithUnitLog(ctx, h, err, a.Name, began)
+	return startup.WithUnitLog(ctx, h, err, a.Name, a.began)
 }
 
 func (a *RestartService) systemctl(ctx context.Context, h engine.Host, op operation) error {

@@ -139,7 +139,7 @@ func (a *RestartService) awaitUp(ctx context.Context, p engine.Probe, kubelet *s
 // problem says why the service is not active and healthy, or returns "".
 func (a *RestartService) problem(ctx context.Context, p engine.Probe, u systemd.Unit) string {
 	switch {
-	case !isUp(u) || u.Active == "reloading":
+	case !isUp(u) || u.Active == "reloading" || a.isRestarted && u.IsChanging():
 		return a.Name + " is " + u.State()
 	case a.health == "":
 		return ""

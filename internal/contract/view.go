@@ -54,6 +54,10 @@ type View[Probe, Action, Change any] interface {
 	// resumes. What Check finds on the host may then be incomplete.
 	WasApplied() bool
 
+	// CutOff returns the changes that the step had begun when its connection was lost. Only the Check that begins the
+	// next try gets them. by is the action that had begun them, or nil if that was in an earlier run.
+	CutOff() (begun []Change, by Action)
+
 	// HasAction reports whether the playbook has a step with this action for the host.
 	HasAction(name string) bool
 
@@ -122,6 +126,9 @@ func (Outside[_, _, _]) Retry() (int, time.Duration, time.Duration) { return 0, 
 
 // NoteChangedInputs implements [View].
 func (Outside[_, _, _]) NoteChangedInputs(string, []string) {}
+
+// CutOff implements [View].
+func (Outside[_, Action, Change]) CutOff() (begun []Change, by Action) { return nil, by }
 
 // WasApplied implements [View].
 func (Outside[_, _, _]) WasApplied() bool { return false }

@@ -76,6 +76,9 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 	}
 
 	runner := j.runner(plan, m, ctl, func(e engine.Event) error {
+		if e.Kind == engine.RunStarted {
+			e.Waits = !j.options(m).Yes
+		}
 		if err := log.write(e); err != nil || log.file == nil { // Without a file, the disk is full.
 			return err
 		}

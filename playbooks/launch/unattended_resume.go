@@ -33,6 +33,9 @@ func (j *Job) resumeAfterLoss(ctx context.Context, ctl Control) (*Result, error)
 	if !look.Outcome.OK() || look.hasClosedGate() {
 		return nil, nil
 	}
+	if faultsOf(resumed.earlier.operation.Last()).leavesQuestion(look.Report) {
+		return nil, nil
+	}
 	if outcome, _ := resumed.mayRun(ctx, plan, look.Report); outcome != Due {
 		return nil, nil
 	}
@@ -92,12 +95,32 @@ type faults struct {
 	hasLoss   bool // A step has failed because its host was lost.
 	hasOther  bool
 	locksLeft []string // It has had to leave its lock on these hosts.
+
+	isAttended bool     // A person was to answer its confirm steps.
+	confirmed  []string // These steps have had their yes, each as HOST/STEP.
+}
+
+// leavesQuestion reports whether the rest of a run has a question for a person, who might have answered no.
+func (f faults) leavesQuestion(rest *engine.Report) bool {
+	for host, steps := range rest.Steps {
+		isOpen := func(step *engine.StepReport) bool {
+			return step.Action == "confirm" && step.Status != engine.StatusSkipped && !slices.Contains(f.confirmed, host+"/"+step.ID)
+		}
+		if f.isAttended && slices.ContainsFunc(steps, isOpen) {
+			return true
+		}
+	}
+	return false
 }
 
 func faultsOf(run *history.Run) (f faults) {
 	err := history.DirOf(run.Log).Events(run.ID, func(e engine.Event) {
 		switch {
 		case e.Tolerated:
+		case e.Kind == engine.RunStarted:
+			f.isAttended = e.Waits
+		case e.Kind == engine.StepChanged && e.Action == "confirm":
+			f.confirmed = append(f.confirmed, e.Host+"/"+e.Step)
 		case e.Kind == engine.LockLost && e.Step == "":
 			f.locksLeft = append(f.locksLeft, e.Host)
 		case e.Kind == engine.LockTakenOver:

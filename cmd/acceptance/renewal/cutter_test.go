@@ -4,6 +4,7 @@ package renewal_test
 
 import (
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -23,12 +24,14 @@ const (
 type cutter struct {
 	net.Listener
 
-	mu     sync.Mutex
-	to     string // New connections are closed if this address is "".
-	seen   int    // So many bytes have passed.
-	limit  int
-	strike func() // It is called once, when more bytes than the limit are to pass.
-	pairs  []*connectionPair
+	mu      sync.Mutex
+	to      string // New connections are closed if this address is "".
+	seen    int    // So many bytes have passed.
+	turns   []int  // After each of these numbers of bytes, the other side has begun to speak.
+	speaker net.Conn
+	limit   int
+	strike  func() // It is called once, when more bytes than the limit are to pass.
+	pairs   []*connectionPair
 }
 
 type connectionPair struct {
@@ -71,7 +74,7 @@ func (c *cutter) copy(pair *connectionPair, to, from net.Conn) {
 	buffer := make([]byte, 4096)
 	for {
 		n, err := from.Read(buffer)
-		if !c.passes(pair, n) {
+		if !c.passes(pair, from, n) {
 			return
 		}
 		if _, writeErr := to.Write(buffer[:n]); err != nil || writeErr != nil {
@@ -82,9 +85,12 @@ func (c *cutter) copy(pair *connectionPair, to, from net.Conn) {
 }
 
 // passes counts some bytes, and reports whether their connection still exists.
-func (c *cutter) passes(pair *connectionPair, bytes int) bool {
+func (c *cutter) passes(pair *connectionPair, from net.Conn, bytes int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if from != c.speaker && bytes > 0 {
+		c.turns, c.speaker = append(c.turns, c.seen), from
+	}
 	c.seen += bytes
 	if c.strike != nil && c.seen > c.limit {
 		c.strike()
@@ -129,4 +135,18 @@ func (c *cutter) redirect(to string) (former string) {
 	defer c.mu.Unlock()
 	former, c.to = c.to, to
 	return former
+}
+
+// countAnew forgets the bytes so far, and any cut that is still to come.
+func (c *cutter) countAnew() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.seen, c.turns, c.strike = 0, nil, nil
+}
+
+// points returns the numbers of bytes after which a cut makes a difference.
+func (c *cutter) points() []int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.turns)
 }

@@ -84,8 +84,10 @@ func TestConnectionLost(t *testing.T) {
 func requireSurvives(t *testing.T, m clitest.Machine) {
 	t.Helper()
 	old, before := clitest.Certificates(t, m.Tree), clitest.Snapshot(t, m.Tree)
+	m, counter := withEffects(t, m)
 	code, stdout, stderr := m.Run(t, "run", "renew")
 	require.Zero(t, code, stderr)
+	require.Subset(t, counter.effects(), map[string]int{"orders": 1, "restarts": 1}, stderr)
 	require.Contains(t, stderr, "node is back")
 	require.Regexp(t, `renewed +11 certificates`, stdout)
 	requireRenewed(t, m.Tree, old, before)
@@ -111,6 +113,7 @@ func continueRun(t *testing.T, m clitest.Machine, command string, flags ...strin
 func traffic(t *testing.T, fresh kubeadm.Tree) int {
 	t.Helper()
 	m, c := behind(t, clitest.Remote(t, fresh.Copy(t)))
+	m, _ = withEffects(t, m)
 	code, _, stderr := m.Run(t, "run", "renew")
 	require.Zero(t, code, stderr)
 	c.mu.Lock()
@@ -124,7 +127,8 @@ func cutAt(t *testing.T, fresh kubeadm.Tree, at int, cure string) {
 	old, before := clitest.Certificates(t, m.Tree), clitest.Snapshot(t, m.Tree)
 	setSSH(t, m, "reconnect: 0s")
 	c.after(at, reset)
-	code, _, _ := m.Run(t, "run", "renew")
+	counted, _ := withEffects(t, m)
+	code, _, _ := counted.Run(t, "run", "renew")
 	require.Contains(t, []int{1, 5}, code)
 	runs, err := filepath.Glob(filepath.Join(m.RunDir, "[0-9]*"))
 	require.NoError(t, err)

@@ -317,3 +317,47 @@ func TestReconnectBetweenAKeyAndItsCertificate(t *testing.T) {
 	}()
 	requireSurvives(t, m)
 }
+
+func TestReconnectRefusesACloneOfTheHost(t *testing.T) {
+	f := newFarHosts(t, "1h", "hosts: all, serial: 1, steps: ["+writesConf+", "+blocksQuery+"]")
+	key, err := os.ReadFile(f.servers["m1"].Dir + "/host_ed25519")
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(f.servers["m2"].Dir+"/host_ed25519", key, 0o600)) // sshd reads it for each connection.
+	require.NoError(t, os.Remove(f.servers["m2"].Dir+"/host_ed25519.pub"))
+	own, other := f.servers["m1"].Identity, f.servers["m2"].Identity
+	f.write("inventory.yaml", strings.NewReplacer(own, own+", "+other, other, own+", "+other).Replace(f.read("inventory.yaml")))
+	run := f.run("--yes")
+	f.awaitStart(run, 1)
+	ofM1 := f.cutters["m1"].redirect(fmt.Sprintf("127.0.0.1:%d", f.servers["m2"].Port))
+	f.cutters["m2"].redirect(ofM1)
+	f.cutters["m2"].cut(reset)
+	f.cutters["m1"].cut(reset)
+	require.Equal(t, 5, run.Ends(t))
+	require.Contains(t, run.Errors.String(), "the address of m1 now leads to another machine, m2")
+
+	f.write("open", "")
+	resumed := f.start("resume", "--yes")
+	require.NotZero(t, resumed.Ends(t))
+	require.Contains(t, resumed.Errors.String(), "now leads to another machine")
+	require.Len(t, f.read("starts"), 1)
+}
+
+func TestReconnectKeepsTheJumpHost(t *testing.T) {
+	f := newFarHosts(t, "1m", playOnM1(writesConf, blocksQuery))
+	jump, own := f.servers["m2"], f.servers["m1"].Identity
+	f.write("inventory.yaml", strings.Replace(f.read("inventory.yaml"), own+"]", fmt.Sprintf("%s, %s], jump: ['root@127.0.0.1:%d']", own, jump.Identity, jump.Port), 1))
+	logins := func() int {
+		log, err := os.ReadFile(jump.Log)
+		require.NoError(t, err)
+		return strings.Count(string(log), "Accepted publickey")
+	}
+	run := f.run("--yes")
+	f.awaitStart(run, 1)
+	before := logins()
+	require.Positive(t, before)
+	f.cutters["m1"].cut(reset)
+	f.awaitStart(run, 2)
+	require.Equal(t, before, logins())
+	f.write("open", "")
+	require.Zero(t, run.Ends(t))
+}

@@ -75,6 +75,8 @@ type History struct {
 	Uncertain bool
 	// Losses says how often in a row the connection or the lock was lost at this step.
 	Losses int
+	// EndedUnseen is set if the host saw the command end while the connection was lost, but its result is unknown.
+	EndedUnseen bool
 
 	Reverted  bool
 	Postponed bool

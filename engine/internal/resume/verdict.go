@@ -124,7 +124,8 @@ func MayRepeat(definition Definition, isApplied bool, losses int) bool {
 func (p *Progress) mustAsk(s Step, verdict Verdict) bool {
 	mayLoseWork := verdict == Skip && isPartlyUndone(s)
 	mayLoop := verdict == Rerun && p.mayCutConnection(s)
-	return needsAnswer(s) || mayLoseWork || mayLoop
+	mayActTwice := verdict == Rerun && s.EndedUnseen
+	return needsAnswer(s) || mayLoseWork || mayLoop || mayActTwice
 }
 
 // needsAnswer reports whether only the user can find out if a step has had its effect.

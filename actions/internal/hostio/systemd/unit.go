@@ -46,6 +46,14 @@ func (u Unit) IsStopped() bool { return u.Active == "inactive" || u.Active == "f
 // AwaitsRestart reports whether the unit has exited, and systemd will start it again.
 func (u Unit) AwaitsRestart() bool { return strings.HasPrefix(u.Sub, "auto-restart") }
 
+// IsChanging reports whether systemd is stopping or starting the unit.
+func (u Unit) IsChanging() bool { return u.Active == "deactivating" || u.Active == "activating" }
+
+// HasStartedSince reports whether the unit has another invocation than an earlier one.
+func (u Unit) HasStartedSince(invocation string) bool {
+	return u.Invocation != "" && u.Invocation != invocation
+}
+
 // RunsToCompletion reports whether the unit is inactive after a successful start.
 func (u Unit) RunsToCompletion() bool { return u.Oneshot && !u.RemainsAfterExit }
 

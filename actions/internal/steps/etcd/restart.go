@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
@@ -19,7 +20,8 @@ import (
 type restartEtcd struct {
 	Wait schema.Duration `yaml:"wait" default:"3m" waits:"4" doc:"how long to wait until etcd can tolerate losing this member, and until it is healthy again"`
 
-	restarted []string // the names of the units
+	restarted   []string // the names of the units
+	onlyAwaited []string // those that a try has restarted before it was cut off
 }
 
 // RestartSpec describes the action restart-etcd.
@@ -92,7 +94,13 @@ func (a *restartEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Res
 		return res, err
 	}
 	units, err := unitsInUse(ctx, p, layout)
+	a.onlyAwaited = nil
 	for _, u := range units {
+		if begun, isRestarted := u.restartBeforeCut(ctx, p, layout); isRestarted {
+			a.onlyAwaited = append(a.onlyAwaited, u.Unit)
+			res.Changes = append(res.Changes, begun)
+			continue
+		}
 		process := map[string]string{"invocation": u.state.Invocation, "started": u.state.Started.Format(time.RFC3339)}
 		if from := u.whyRestart(ctx, p, layout); from != "" {
 			res.Changes = append(res.Changes, engine.Change{
@@ -106,6 +114,19 @@ func (a *restartEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Res
 	return res, err
 }
 
+// restartBeforeCut returns the restart that a try has made, but not proved, before its connection was lost.
+func (u unit) restartBeforeCut(ctx context.Context, p engine.Probe, layout kube.Layout) (_ engine.Change, found bool) {
+	begun, _ := inrun.Of(p).CutOff()
+	for _, change := range begun {
+		if change.Subject == u.Unit {
+			isNew := u.state.Invocation != change.Before["invocation"]
+			isUpOrStarting := u.state.Active == "activating" || u.whyRestart(ctx, p, layout) == ""
+			return change, u.state.Active == "deactivating" || isNew && isUpOrStarting
+		}
+	}
+	return engine.Change{}, false
+}
+
 // Apply implements engine.Applier.
 func (a *restartEtcd) Apply(ctx context.Context, h engine.Host) error {
 	layout, now, err := node.SurveyNow(ctx, h)
@@ -117,10 +138,13 @@ func (a *restartEtcd) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	for _, u := range units {
-		if u.whyRestart(ctx, h, layout) == "" {
-			continue
+		switch {
+		case slices.Contains(a.onlyAwaited, u.Unit):
+			err = a.awaitProof(ctx, h, layout, u, now)
+		case u.whyRestart(ctx, h, layout) != "":
+			err = a.restart(ctx, h, layout, u, now)
 		}
-		if err := a.restart(ctx, h, layout, u, now); err != nil {
+		if err != nil {
 			return fmt.Errorf("%s: %w", u.Unit, err)
 		}
 	}
@@ -135,6 +159,11 @@ func (a *restartEtcd) restart(ctx context.Context, h engine.Host, layout kube.La
 	if err := node.RestartUnit(ctx, h, u.Unit, false); err != nil {
 		return startup.NotStarted(u.Unit, err)
 	}
+	return a.awaitProof(ctx, h, layout, u, now)
+}
+
+// awaitProof waits until a unit works after its restart.
+func (a *restartEtcd) awaitProof(ctx context.Context, h engine.Host, layout kube.Layout, u unit, now time.Time) error {
 	a.restarted = append(a.restarted, u.Unit)
 	err := a.await(ctx, func(ctx context.Context) string {
 		_, problem := u.prove(ctx, h, layout, now)

@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -146,7 +147,7 @@ func (a *reloadOthers) Apply(ctx context.Context, h engine.Host) error {
 func (a *reloadOthers) loadAndProve(ctx context.Context, h engine.Host, s service, certs []*Certificate) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
 	defer cancel()
-	if err := s.load(ctx, h); err != nil {
+	if err := s.load(contract.WithOnce(ctx, contract.Once{}), h); err != nil {
 		return err
 	}
 	return a.prove(ctx, h, certs)

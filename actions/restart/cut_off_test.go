@@ -1,0 +1,85 @@
+package restart
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/node/nodetest"
+	"certbook/engine"
+	"certbook/engine/host/hosttest"
+	"certbook/schema"
+
+	"github.com/stretchr/testify/require"
+)
+
+// afterCut is the probe of the Check that follows a lost connection.
+type afterCut struct {
+	engine.Probe
+	inrun.Outside
+	begun []engine.Change
+	by    engine.Action
+}
+
+func (p afterCut) RunView() inrun.View                      { return p }
+func (p afterCut) CutOff() ([]engine.Change, engine.Action) { return p.begun, p.by }
+
+func TestAServiceIsRestartedOnceAndStillProved(t *testing.T) {
+	for name, c := range map[string]struct{ hasRestarted, isResumed bool }{
+		"cut before the restart": {}, "cut after it": {hasRestarted: true},
+		"resumed before it": {isResumed: true}, "resumed after it": {hasRestarted: true, isResumed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := hosttest.NewFake()
+				unit := nodetest.Systemd(f, "vpn")["vpn"]
+				f.Answer("http://vpn/", func() (engine.Response, error) { return engine.Response{Status: 500, Body: []byte("sick")}, nil })
+				f.Advance(time.Minute)
+				f.Put("/conf", []byte("x"))
+				f.Advance(time.Minute)
+				cut := RestartService{Name: "vpn", Reads: []string{"/conf"}, HealthURL: "http://vpn/", Wait: schema.Duration(time.Second)}
+				fresh := cut
+				first, err := cut.Check(t.Context(), f)
+				require.NoError(t, err)
+				if c.hasRestarted {
+					require.Error(t, cut.Apply(t.Context(), f))
+				}
+
+				probe := afterCut{Probe: f, begun: first.Changes, by: &cut}
+				if c.isResumed {
+					probe.by = nil
+				}
+				second, err := fresh.Check(t.Context(), probe)
+				require.NoError(t, err)
+				require.Len(t, second.Changes, 1)
+				require.ErrorContains(t, fresh.Apply(t.Context(), f), "sick")
+				require.Equal(t, "ax", unit.Invocation)
+			})
+		})
+	}
+}
+
+func TestAForcedRestartGoesOnWithTheComponentsThatAreLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.NewNode(t, "crictl")
+		forced := func(components ...string) *RestartContainer {
+			a := restart("auto")
+			a.Force, a.Components = true, components
+			return a
+		}
+		cut, fresh := forced("kube-apiserver", "kube-scheduler"), forced("kube-apiserver", "kube-scheduler")
+		first, err := cut.Check(t.Context(), n)
+		require.NoError(t, err)
+		nodetest.RunStep(t, forced("kube-apiserver"), n) // The cut try has not seen this succeed.
+
+		second, err := fresh.Check(t.Context(), afterCut{Probe: n, begun: first.Changes, by: cut})
+		require.NoError(t, err)
+		require.Len(t, second.Changes, 2)
+		require.NoError(t, fresh.Apply(t.Context(), n))
+		require.Equal(t, []string{"stop kube-apiserver-m1", "stop kube-scheduler-m1"}, n.Actions)
+		last, err := fresh.Check(t.Context(), n)
+		require.NoError(t, err)
+		require.Len(t, last.Done, 2)
+	})
+}
