@@ -27,6 +27,7 @@ func parseGreeting(text string) (greeting, bool) {
 	uid, rest, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(text, ready)), "\n")
 	clock, machine, _ := strings.Cut(rest, "\n")
 	hostname, machineID, _ := strings.Cut(machine, " ")
+	hostname, _, _ = strings.Cut(strings.ToLower(hostname), ".") // After a reboot, DHCP or cloud-init may add the domain.
 	now, err := parseTime(clock)
 	return greeting{root: uid == "0", now: now, identity: identity{hostname, machineID}}, err == nil
 }
