@@ -59,15 +59,19 @@ var (
 	programWithLogin = lazy.Regexp(`(?i)(?:curl|etcdctl)\b|\bctr .*\b(?:pull|push|fetch) `)
 
 	// programWithoutLogin matches a command up to a flag for a Kubernetes user, a user and a group, a time or a remote path.
-	programWithoutLogin = lazy.Regexp(`\b(?:(?:kubectl|certbook)(?: +-{0,2}[\w/.][^\s'"();|&]*)*` +
-		`|(?:date|rsync|(?:docker|podman|nerdctl) (?:run|exec|create))(?: -\S+(?: \S*[/=]\S*)?)*) $`)
+	programWithoutLogin = lazy.Regexp(`\b(?:` +
+		`(?:kubectl|certbook)` + plainWords + ` (?:config|kubeconfig|create|set|auth|get|apply|delete)` + plainWords +
+		`|(?:date|rsync|chpst|(?:docker|podman|nerdctl) (?:run|exec|create))(?: -\S+(?: \S*[/=]\S*)?)*) $`)
 
-	// flagWithName matches a flag with a value such as system:node:m1, 1000:1000 or oidc:jane@example.org.
-	flagWithName = lazy.Regexp(`^'?(?:-\w*[uU]|--user)\W*(?:system:[a-z][a-z\d:.${}-]*|\d+:\d+|[a-z]+(?:[-_.:@/][a-z]+)+)[:,\]'\\]*$`)
+	// flagWithName matches a flag with a value such as system:node:m1, oidc:jane@example.org or 1000:1000.
+	flagWithName = lazy.Regexp(`^'?(?:-\w*[uU]|--user)\W*(?:(?:system|oidc):[a-z][a-z\d:.@${}-]*|\d+:\d+)[:,\]'\\]*$`)
 )
 
+// plainWords matches arguments that cannot begin another command, as -- and quotes can.
+const plainWords = `(?: +-{0,2}[\w/.][^\s'"();|&]*)*`
+
 // takesLogin reports whether a flag with a value NAME:WORD has a password. The program in the text before it decides.
-// An unknown program may be a script that calls curl, so its value is only shown if that is written like a name.
+// An unknown program may be a script that calls curl, so its value is only shown if that is plainly a user.
 func takesLogin(before, flagWithValue string) bool {
 	command := earlierCommands().ReplaceAllString(before, "")
 	if programWithLogin().MatchString(command) {
