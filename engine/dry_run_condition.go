@@ -28,14 +28,6 @@ func divideCondition(when schema.Text, scope language.Scope) conditionPart {
 	if err != nil {
 		return conditionPart{}
 	}
-	// The document of a condition decides what its step IDs mean, and an include may have joined those of several.
-	if written := when.Parts(); len(written) > 1 {
-		all := conditionPart{operator: "and"}
-		for _, part := range written {
-			all.operands = append(all.operands, divideCondition(part, scope))
-		}
-		return all
-	}
 	return divideNode(tree.Node, when.Pos, scope)
 }
 
@@ -49,13 +41,26 @@ func divideNode(node ast.Node, at schema.Pos, scope language.Scope) conditionPar
 		part.operator, operands = logicalOperators[n.Operator], []ast.Node{n.Node}
 	}
 	if part.operator == "" {
-		part.single = language.Compile(node.String(), func(int) schema.Pos { return at }, scope, new(schema.Diagnostics))
-		return part
+		return conditionPart{single: compileIfCertain(node, at, scope)}
 	}
 	for _, operand := range operands {
 		part.operands = append(part.operands, divideNode(operand, at, scope))
 	}
 	return part
+}
+
+// compileIfCertain compiles an expression that has the same value in a plan and in its run. It returns nil for one that
+// reads a step, or a field such as run.dry.
+func compileIfCertain(node ast.Node, at schema.Pos, scope language.Scope) *language.Expression {
+	isRun := func(n ast.Node) bool {
+		name, isName := n.(*ast.IdentifierNode)
+		return isName && name.Value == "run"
+	}
+	e := language.Compile(node.String(), func(int) schema.Pos { return at }, scope, new(schema.Diagnostics))
+	if e == nil || !e.Static() || ast.Find(node, isRun) != nil {
+		return nil
+	}
+	return e
 }
 
 // mayBe reports whether a part of a condition can have a value in the run that a plan is about.
@@ -75,7 +80,7 @@ func (s *stepRun) mayBe(value bool, part conditionPart) bool {
 }
 
 func (s *stepRun) mayEvaluateTo(value bool, e *language.Expression) bool {
-	if e == nil || s.dependsOnPending(e) != "" || s.checkLostOutputs(e) != nil {
+	if e == nil {
 		return true
 	}
 	result, err := e.EvalBool(s.values(e))
