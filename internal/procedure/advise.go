@@ -47,6 +47,7 @@ func (r Record) Unused(typed Settings, today Today) []string {
 	overlays, vars := today.permanent()
 	files := without(p.Paths(), slices.Concat(overlays, p.OverlaysOfFleet(), mapped(advised.Paths(), Absolute))...)
 	names := except(mapped(p.Set, NameIn), merged(vars, Assigned(advised.Set...)).has)
+	names = without(names, "exchange") // A rollout sets that by itself.
 	return slices.Concat(
 		except(files, today.Disk.lacks),
 		mapped(only(files, today.Disk.lacks), func(file string) string { return file + " (not found)" }),
@@ -159,6 +160,12 @@ func (t Today) dropping(s Settings, unwanted ...string) Settings {
 // isRotating reports whether a rotation has stages left. All of its stages are one piece of work.
 func (p Procedure) isRotating() bool {
 	return strings.HasPrefix(p.Playbook, "rotate-") && !p.IsFinished
+}
+
+// BeginsRotation reports whether a run of a playbook would be the first stage of a rotation.
+func (r Record) BeginsRotation(playbook string) bool {
+	isUnderWay := slices.ContainsFunc(r.Procedures, Procedure.isRotating)
+	return strings.HasPrefix(playbook, "rotate-") && !isUnderWay
 }
 
 // hidingTickets returns the settings without the values that a gate has read for work that is finished. Like the values

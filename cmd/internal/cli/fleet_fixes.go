@@ -21,7 +21,7 @@ func (j *fleetJob) fixCommand(fix, clusters []string) string {
 	if j.forTimer { // The reader of a timer's message is in another directory.
 		file = j.Fleet.File
 	}
-	settings, isKnown := j.Procedure(fix[0], clusters)
+	settings, _, isKnown := j.Procedure(fix[0], clusters)
 	if !isKnown {
 		return unknownRollout(strings.Join(fix, " "))
 	}
@@ -42,13 +42,17 @@ func (j *fleetJob) adviseRenewal(doc *fleetview.FleetDocument, set ...string) {
 			due = append(due, c.Name)
 		}
 	}
-	settings, isKnown := j.Procedure(advice.Renew, due)
+	settings, unused, isKnown := j.Procedure(advice.Renew, due)
 	if !isKnown {
 		doc.RunInWords = unknownRollout(advice.Renew)
 		return
 	}
 	settings.Set = append(settings.Set, set...)
 	doc.RunCommand = j.rolloutWith(settings)
+	if len(unused) > 0 {
+		doc.RunNote = display.Message("note: %s", display.Message("the last renewal also had %s; a new one only gets that "+
+			"from vars: or overlays: in the inventory", display.Names(unused, 0)))
+	}
 }
 
 // rolloutWithSteps says how to roll the playbook out with the gates and hooks that this command lacks.
@@ -57,7 +61,7 @@ func (j *fleetJob) rolloutWithSteps(lacks fleetview.Lacks) string {
 	if err != nil {
 		return unknownRollout(j.playbook)
 	}
-	settings, isKnown := j.Procedure(book.BasedOn.Value, slices.Concat(slices.Collect(maps.Values(lacks))...))
+	settings, _, isKnown := j.Procedure(book.BasedOn.Value, slices.Concat(slices.Collect(maps.Values(lacks))...))
 	if !isKnown || procedure.Settings(settings).IsEmpty() {
 		return unknownRollout(j.playbook)
 	}

@@ -86,13 +86,16 @@ func (a Adviser) Lacks() (warnings, notes []string) {
 	advised := record.Advise(in.Identity(), typed.Restoring(lacking, procedure.ReadFile), a.today(record))
 	missing := advised.Without(slices.Concat(typed.Paths(), typed.Set)...)
 	missing.Exchange = ""
-	if continuesRun := a.Origin.Resumes+a.Origin.Undoes != ""; continuesRun || missing.IsEmpty() {
-		return nil, []string{display.Message("note: this run goes without these steps of the cluster's last run: %s; "+
-			"every run has the steps that the inventory's overlays insert at hook points", steps)}
-	}
 	warning := display.Message("this run lacks gates or hooks that the cluster's last run had: %s; "+
 		"to always run them, list the file under overlays: in the inventory", steps)
-	if in.Fleet != "" { // A command for this cluster alone would bypass the waves.
+	switch continuesRun := a.Origin.Resumes+a.Origin.Undoes != ""; {
+	case missing.IsEmpty() && record.BeginsRotation(in.Identity()): // A person has decided that, and no advice.
+		return []string{warning, display.Message("no command does this work with all of those steps; " +
+			"to give them to every new run, move them to hook points in an overlay")}, nil
+	case continuesRun, missing.IsEmpty():
+		return nil, []string{display.Message("note: this run goes without these steps of the cluster's last run: %s; "+
+			"every run has the steps that the inventory's overlays insert at hook points", steps)}
+	case in.Fleet != "": // A command for this cluster alone would bypass the waves.
 		arguments := advice.Run(missing.Copy).WithSettings(advice.Settings(missing)).Arguments()[1:]
 		return []string{warning, display.Message("to have those steps, add this to the command of the rollout: %s", string(advice.Join(arguments...)))}, nil
 	}
@@ -104,7 +107,7 @@ func (a Adviser) Lacks() (warnings, notes []string) {
 
 // Unused returns a note on what the last renewal had besides that which a check advises, or nothing.
 func (a Adviser) Unused(check *engine.Report) []string {
-	if !slices.ContainsFunc(check.Route, advice.Step.IsAutomatic) {
+	if a.IsOfFleet || !slices.ContainsFunc(check.Route, advice.Step.IsAutomatic) { // A fleet has one note for all clusters.
 		return nil
 	}
 	record, _ := a.recall()

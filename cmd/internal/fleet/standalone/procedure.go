@@ -58,8 +58,9 @@ func (m member) Renew() advice.Advice {
 }
 
 // Procedure returns the settings with which a built-in playbook was rolled out to some clusters, without the overlays
-// that the fleet names. It is false if they differ between the clusters, or cannot be repeated.
-func (c *Controller) Procedure(playbook string, names []string) (_ advice.Settings, isKnown bool) {
+// that the fleet names. It is false if they differ between the clusters, or cannot be repeated. unused is what their
+// last renewals had besides.
+func (c *Controller) Procedure(playbook string, names []string) (_ advice.Settings, unused []string, isKnown bool) {
 	var found []procedure.Settings
 	for _, of := range c.Fleet.Clusters {
 		if !slices.Contains(names, of.Name) {
@@ -72,10 +73,11 @@ func (c *Controller) Procedure(playbook string, names []string) (_ advice.Settin
 			continue
 		}
 		today := procedure.Today{Disk: procedure.ReadFile, Inventory: of.Inventory, Fleet: of.Overlays, Fit: member{c, of}.fit}
+		unused = append(unused, record.Unused(procedure.Settings{}, today)...)
 		found = append(found, record.Advise(playbook, procedure.Settings{}, today).Without(of.Overlays...))
 	}
 	all, isKnown := procedure.Common(found)
-	return advice.Settings(all), isKnown
+	return advice.Settings(all), slices.Compact(slices.Sorted(slices.Values(unused))), isKnown
 }
 
 // fit returns what a playbook can use of the procedure of another one. Only the documents tell that.

@@ -36,6 +36,7 @@ type FleetDocument struct {
 
 	RunCommand string `json:"-"` // with which to change the clusters that are due
 	RunInWords string `json:"-"` // It takes the place of that command if this cannot be known, or would lack steps.
+	RunNote    string `json:"-"` // It names what the last renewals had besides that command.
 
 	Lacks Lacks `json:"-"`
 

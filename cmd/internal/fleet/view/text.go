@@ -50,7 +50,7 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 	if label, command := d.next(s.Language); command != "" {
 		end.WriteString(display.Labeled(label, s.Text(display.Command(command)), s.Width) + "\n")
 	}
-	for _, note := range append(d.Lacks.lines(), d.RunInWords) {
+	for _, note := range append(d.Lacks.lines(), d.RunInWords, d.RunNote) {
 		if note != "" {
 			end.WriteString(display.Fix(display.Line(s.Text(note)), s.Width, 2) + "\n")
 		}
