@@ -15,7 +15,7 @@ import (
 func TestStoredProcedure(t *testing.T) {
 	eachReleaseSince(t, "0.12.0", func(u *upgrade) {
 		u.masters("--try")
-		u.write("window.yaml", fmt.Sprintf(closing, "before_run", "true"))
+		u.write("window.yaml", "{version: 1, insert: [{at: before_run, steps: [{id: window, action: assert, with: {that: true}}]}]}")
 		u.write("incident.yaml", "{version: 1, steps: [{id: backup_kubernetes, off: incident}]}")
 		u.want(0, u.old, "run --yes -f incident.yaml --set keep_backups=3"+inWindow)
 		require.Regexp(u, `install-timer .*incident.yaml .*keep_backups=3`, u.want(0, u.old, "status").stdout)
