@@ -255,8 +255,8 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Fix(display.Line(l.Text(next)), width, 16))
 	}
 	if unused := c.memory.Site.Unused(procedure.Settings{}, c.today()); len(unused) > 0 && len(c.memory.Site.Pending) == 0 {
-		line(l.Say("note"), l.Text(display.Message("the last renewal also had %s; a new one only gets that "+
-			"from vars: or overlays: in the inventory", display.Names(unused, 0))))
+		line(l.Say("note"), l.Text(display.Message("the last renewal also had %s; if every renewal needs that, "+
+			"put it under vars: or overlays: in the inventory", display.Names(unused, 0))))
 	}
 	if drop := c.commandToDrop(now); drop != "" {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("if retired"), 13),

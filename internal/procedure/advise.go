@@ -40,18 +40,18 @@ func (r Record) Advise(playbook string, typed Settings, today Today) Settings {
 	return advised
 }
 
-// Unused returns what the last renewal had besides that which is advised now. Of a variable, it only has the name.
+// Unused returns what the last renewal had besides that which is advised now. It names no ticket.
 func (r Record) Unused(typed Settings, today Today) []string {
 	p, _ := r.Of("renew")
 	advised := r.Advise(p.Playbook, typed, today)
 	overlays, vars := today.permanent()
 	files := without(p.Paths(), slices.Concat(overlays, p.OverlaysOfFleet(), mapped(advised.Paths(), Absolute))...)
-	names := except(mapped(p.Set, NameIn), merged(vars, Assigned(advised.Set...)).has)
-	names = without(names, "exchange") // A rollout sets that by itself.
+	given := merged(vars, Assigned(advised.Set...), Assigned("exchange=")) // A rollout sets that by itself.
+	set := except(without(p.Set, p.ForGates...), func(assignment string) bool { return given.has(NameIn(assignment)) })
 	return slices.Concat(
 		except(files, today.Disk.lacks),
 		mapped(only(files, today.Disk.lacks), func(file string) string { return file + " (not found)" }),
-		mapped(names, func(name string) string { return "--set " + name }),
+		mapped(set, func(assignment string) string { return "--set " + assignment }),
 	)
 }
 
@@ -112,9 +112,11 @@ func (t Today) take(p Procedure, newer Settings, playbook string) Settings {
 	isNeeded := func(name string) bool { return isRead(name) && !isBarred(name) }
 	opensPermanentGate := readBy(only(always, document.hasGate))
 	mayBeTicket := readBy(only(docs, document.awaitsApproval))
+	savesBackups := func(vars Variables) bool { return vars.except(decided.has).keepsBackupsLonger() }
 
 	taken := all
-	taken.Set = only(all.Set, func(assignment string) bool { return isNeeded(NameIn(assignment)) })
+	taken.Outdated = only(all.Set, func(assignment string) bool { return savesBackups(Assigned(assignment)) })
+	taken.Set = append(only(all.Set, func(assignment string) bool { return isNeeded(NameIn(assignment)) }), taken.Outdated...)
 	for _, file := range without(slices.Concat(all.Overlays, all.Vars), given...) {
 		doc := t.Disk.document(file)
 		isUnreadable := doc.Version == 0
@@ -127,6 +129,8 @@ func (t Today) take(p Procedure, newer Settings, playbook string) Settings {
 			isDoubtful = true
 		case len(doc.Insert) > 0: // Its variables lose against the inventory's, but not against those of its overlays.
 			isDoubtful = isDoubtful || len(doc.Vars.asks()) > 0 || doc.Vars.contradicts(variablesOf(always))
+		case doc.replacesStep(), savesBackups(doc.Vars):
+			isDoubtful = true
 		case doc.Vars.hasAny(isNeeded):
 			isDoubtful = isDoubtful || doc.Vars.hasAny(isBarred) || doc.Vars.hasAny(mayBeTicket)
 		default:
@@ -177,6 +181,6 @@ func (p Procedure) hidingTickets() Settings {
 		}
 		return assignment
 	})
-	p.Outdated = append(only(p.Outdated, among(p.Paths())), only(p.Set, setflag.IsRedacted)...)
+	p.Outdated = append(only(p.Outdated, among(append(p.Paths(), p.Set...))), only(p.Set, setflag.IsRedacted)...)
 	return p.Settings
 }

@@ -129,11 +129,16 @@ func (d document) awaitsApproval() bool {
 	return slices.ContainsFunc(d.addedSteps(), func(step writtenStep) bool { return step.With["attention"] == true })
 }
 
+// replacesStep reports whether an overlay gives a step another action, which may be stricter or may do nothing.
+func (d document) replacesStep() bool {
+	return slices.ContainsFunc(d.Steps, func(change writtenStep) bool { return change.Action != "" })
+}
+
 // loosens reports whether an overlay turns a step off, or changes a health gate or a step that other documents add.
 func (d document) loosens(others []document) bool {
 	return slices.ContainsFunc(d.Steps, func(change writtenStep) bool {
 		turnsOff := change.Off != "" || strings.EqualFold(change.When, "false")
-		isHealthGate := slices.Contains([]string{"gate", "ca_gate", "etcd_gate"}, change.ID)
+		isHealthGate := slices.Contains([]string{"gate", "healthy_before", "ca_gate", "etcd_gate"}, change.ID)
 		isOfOthers := slices.ContainsFunc(others, func(other document) bool { return other.adds(change.ID) })
 		return turnsOff || isHealthGate || isOfOthers
 	})

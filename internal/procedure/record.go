@@ -104,7 +104,7 @@ func (p Procedure) adding(later Procedure, lacking []File, today Today) Procedur
 	}
 	p.Settings = p.Without(without(pathsOf(only(p.Files, isReplaced)), later.Paths()...)...)
 	added := today.take(later, Settings{}, "")
-	added.Outdated = nil
+	added.Set, added.Outdated = without(added.Set, added.Outdated...), nil
 	p.Settings = p.With(added)
 	p.Files = append(except(later.Files, isLacked), only(p.Files, isLacked)...)
 	p.ForGates = mergeAssignments(p.ForGates, later.ForGates)

@@ -18,6 +18,8 @@ var files = map[string]string{
 	"mixed":     inserting("{id: chat, action: print}", "steps: [{id: window, off: incident}]"),
 	"forcing":   inserting("{id: tell, action: print}", "vars: {force: True}"),
 	"incident":  "{version: 1, steps: [{id: gate, off: incident}, {id: window, off: incident}]}",
+	"script":    "{version: 1, steps: [{id: restart, action: run-command}]}",
+	"archive":   "{version: 1, vars: {keep_for: 0}}",
 	"thaw":      "{version: 1, vars: {frozen: false}}",
 	"long":      "{version: 1, vars: {validity: 5y}}",
 	"copy":      "{version: 1, vars: {force: {default: false}}}",

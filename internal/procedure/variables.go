@@ -16,9 +16,10 @@ import (
 // Variables has values by their names, as YAML reads them. So force=True, and "force: true" in a file, are the same.
 type Variables map[string]any
 
-// These are the defaults of renew_before, and of the validity of kubeadm's certificates.
+// These are the defaults of renew_before and keep_for, and of the validity of kubeadm's certificates.
 const (
 	usualThreshold = 30 * 24 * time.Hour
+	usualRetention = 90 * 24 * time.Hour
 	usualValidity  = 365 * 24 * time.Hour
 )
 
@@ -94,6 +95,12 @@ func (d Disk) AlwaysRenews(inventory string, s Settings) bool {
 
 // Forces reports whether the variable force is true.
 func (v Variables) Forces() bool { return v["force"] == true }
+
+// keepsBackupsLonger reports whether a run without the variables would delete old backups that they keep.
+func (v Variables) keepsBackupsLonger() bool {
+	isForEver := v.has("keep_for") && v.duration("keep_for") == 0
+	return isForEver || v.duration("keep_for") > usualRetention
+}
 
 func (v Variables) has(name string) bool {
 	_, isSet := v[name]

@@ -185,7 +185,8 @@ func (a Advice) String() string {
 
 // inWords says what is needed in place of a command that cannot be known.
 func (a Advice) inWords() string {
-	needed := display.Message("no command is shown, because the last run had %s, which may no longer be right; "+
+	needed := display.Message("no command is shown, because the last run had %s, which may no longer be right "+
+		"(a ticket, a built-in variable or a changed step may have been for that run only; put what is permanent into the inventory); "+
 		"run the playbook with today's paths and values in these arguments: %s",
 		display.Names(a.Outdated.List(), 0), string(Join(a.Arguments()[1:]...)))
 	if a.Text == "" {

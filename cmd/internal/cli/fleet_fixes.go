@@ -50,8 +50,8 @@ func (j *fleetJob) adviseRenewal(doc *fleetview.FleetDocument, set ...string) {
 	settings.Set = append(settings.Set, set...)
 	doc.RunCommand = j.rolloutWith(settings)
 	if len(unused) > 0 {
-		doc.RunNote = display.Message("note: %s", display.Message("the last renewal also had %s; a new one only gets that "+
-			"from vars: or overlays: in the inventory", display.Names(unused, 0)))
+		doc.RunNote = display.Message("note: %s", display.Message("the last renewal also had %s; if every renewal needs that, "+
+			"put it under vars: or overlays: in the inventory", display.Names(unused, 0)))
 	}
 }
 

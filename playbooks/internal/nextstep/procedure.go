@@ -115,8 +115,8 @@ func (a Adviser) Unused(check *engine.Report) []string {
 	if len(unused) == 0 {
 		return nil
 	}
-	return []string{display.Message("note: %s", display.Message("the last renewal also had %s; a new one only gets that "+
-		"from vars: or overlays: in the inventory", display.Names(unused, 0)))}
+	return []string{display.Message("note: %s", display.Message("the last renewal also had %s; if every renewal needs that, "+
+		"put it under vars: or overlays: in the inventory", display.Names(unused, 0)))}
 }
 
 // advisedSettings returns the settings with which a playbook is advised: those of the cluster's procedures, and those of
