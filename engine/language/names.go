@@ -365,7 +365,7 @@ func (c *nameChecker) check(path []string, last ast.Node) {
 				c.fail(last, `stdout_lines is Ansible's; write split(trim(%s.stdout), "\n")`, strings.Join(path[:i], "."))
 				return
 			}
-			c.fail(last, "%s%s", describeMissing(path), suggest(name, m))
+			c.fail(last, "%s%s", describeMissing(path), cmp.Or(suggest(name, m), whereListed(path, m)))
 			return
 		}
 		t = next
@@ -392,13 +392,27 @@ func describeMissing(path []string) string {
 	return fmt.Sprintf("%s has no field %q", strings.Join(path[:len(path)-1], "."), name)
 }
 
+// mostListed is how many names an error lists.
+const mostListed = 12
+
+// whereListed names the command that shows the steps or variables, if there are too many for an error.
+func whereListed(path []string, m types.Map) string {
+	if len(m) <= mostListed {
+		return ""
+	}
+	return map[string]string{
+		"steps": "; 'certbook playbooks NAME' shows the steps of a playbook",
+		"vars":  "; 'certbook playbooks NAME --vars' lists the variables of a playbook",
+	}[path[len(path)-2]]
+}
+
 func suggest(name string, m types.Map) string {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(name string) bool { return name == types.Extra })
 	if s := schema.Suggest(name, names); s != "" {
 		return s
 	}
-	const mostListed = 60 // This is enough for the steps or variables of a built-in playbook. Hosts may be thousands.
-	if len(names) > mostListed || len(names) == 0 {
+	isResultOfStep := m["changed"] != nil // Unlike hosts and variables, outputs are in no document of the user.
+	if len(names) > mostListed && !isResultOfStep || len(names) == 0 {
 		return ""
 	}
 	return " (known: " + strings.Join(names, ", ") + ")"
