@@ -100,7 +100,7 @@ report-test: ## open the pages of 'certbook report' in Chromium, and save screen
 pictures: build ## record a run on the sandbox and take a screenshot of its report, into docs/pictures; as root on Debian
 	@sh lab/pictures/make.sh
 
-security: ## run all known attacks, fuzz the parsers of documents, and check dependencies for vulnerabilities; SHORT=1 for the attacks only
+security: ## run all known attacks, fuzz the parsers of documents, and check dependencies for vulnerabilities; SHORT=1 for the attacks only, VULNCHECK=off without a network
 	@SHORT=$(SHORT) sh lab/security.sh
 
 lint: ## gofmt, go vet, golangci-lint, shellcheck, built-in playbooks, generated schemas, builds for other systems; SHORT=1 for the part that CI runs

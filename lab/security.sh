@@ -9,12 +9,4 @@ go test -tags full -count=1 ./engine ./engine/report ./engine/host ./cmd/interna
 	-run '^(TestLoopsAreBounded|TestHostileTextIsEscaped|TestJSONEscapes|TestYAMLEscapes|TestConfigurationDoesNotTrust|TestWeakAlgorithms|TestLockSuspended|TestInventoryGetsNoPassword|TestScript|TestLongScript|TestScriptWithPrograms)$/^(queries|hostile|audit_sign|[A-Z].*|)$'
 [ -z "${SHORT:-}" ] || exit 0
 FUZZTIME=${FUZZTIME:-1m} FUZZ='schema|engine\.|engine/host' sh lab/fuzz.sh
-if found=$(go run golang.org/x/vuln/cmd/govulncheck@latest ./... 2>&1); then
-	echo "govulncheck: no known vulnerabilities"
-elif echo "$found" | grep -q '^Vulnerability #'; then
-	echo "$found" >&2
-	exit 1
-else
-	echo "govulncheck: not run, because its database is not reachable:" >&2
-	echo "$found" | tail -n 2 >&2
-fi
+sh lab/vulncheck.sh
