@@ -54,10 +54,23 @@ func TestFindingsAreMessages(t *testing.T) {
 
 const koreanFiles = "schema/display/korean"
 
-// TestEveryMessageIsInKorean compares the Korean texts with those in the source code: the formats of
+// TestEveryKoreanTextIsUsed finds translations whose English text was reworded or removed.
+func TestEveryKoreanTextIsUsed(t *testing.T) {
+	used := textsToTranslate(t)
+	for dir, translated := range translations(t) {
+		for text := range translated {
+			if !used[dir][text] {
+				t.Errorf("%s/%s: nothing uses %q", koreanFiles, dir, text)
+			}
+		}
+	}
+}
+
+// textsToTranslate returns the texts in the source code, by the directories of their translations: the formats of
 // Language.Say and display.Message, the nouns of Language.Count, and all errors and warnings that say
-// what to do, after a semicolon.
-func TestEveryMessageIsInKorean(t *testing.T) {
+// what to do, after a semicolon. It fails the test if a text is made in a way that cannot be translated.
+func textsToTranslate(t *testing.T) map[string]map[string]bool {
+	t.Helper()
 	said, messages, errors := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, s := range sources(t) {
 		constants := constantsOf(t, s.dir())
@@ -136,24 +149,12 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 			messages[string(title[1])] = true
 		}
 	}
-	translated := translations(t)
 	maps.DeleteFunc(errors, func(_ string, used bool) bool { return !used })
 	maps.Copy(messages, errors)
 	for _, text := range formerMessages(t) {
 		messages[text] = true
 	}
-	for name, used := range map[string]map[string]bool{"say": said, "messages": messages} {
-		for _, text := range slices.Sorted(maps.Keys(used)) {
-			if translated[name][text] == "" {
-				t.Errorf("%s/%s: add %q", koreanFiles, name, text)
-			}
-		}
-		for text := range translated[name] {
-			if !used[text] {
-				t.Errorf("%s/%s: nothing uses %q", koreanFiles, name, text)
-			}
-		}
-	}
+	return map[string]map[string]bool{"say": said, "messages": messages}
 }
 
 // TestKoreanHasTheSameArguments also checks that each message is translated.
