@@ -5,6 +5,7 @@ package commands_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -13,6 +14,22 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
+
+// TestReadmeUsesTheIDsOfRenew makes sure that an id from the README also works in an overlay for the built-in playbook.
+func TestReadmeUsesTheIDsOfRenew(t *testing.T) {
+	t.Parallel()
+	readme, err := os.ReadFile("../../../README.md")
+	require.NoError(t, err)
+	_, text, _ := strings.Cut(string(readme), "# mine.yaml\n")
+	text, _, _ = strings.Cut(text, "```")
+	code, renew, stderr := clitest.Certbook(t, "playbooks", "renew")
+	require.Zero(t, code, stderr)
+
+	id := regexp.MustCompile(`\bid: \w+`)
+	ids := id.FindAllString(text, -1)
+	require.NotEmpty(t, ids)
+	require.Subset(t, id.FindAllString(renew, -1), ids)
+}
 
 // TestReadmePlaybook runs the playbook and the overlay of README.md on the masters of the demo.
 func TestReadmePlaybook(t *testing.T) {
