@@ -46,9 +46,6 @@ func actionsPage() string {
 			if !slices.Contains(groupsInFull, group.title) {
 				spec.Doc = beginningOf(spec.Doc)
 			}
-			if isSupporting := group.title != buildingBlocks[0].title && !slices.Contains(groupsInFull, group.title); isSupporting {
-				spec.Outputs, spec.Example = nil, ""
-			}
 			describeAction(&page, name, spec, described)
 		}
 	}
@@ -74,7 +71,7 @@ func actionsIntroduction() string {
 	return `# Actions
 
 Each playbook step runs one action. The [language reference](language.md) explains how to write a step. For the actions that renew, restart and check, this page has
-only the beginning of the description, and for the last two groups no outputs or examples. ` + "`certbook actions NAME`" + ` prints all of it, and also covers [plugins](plugins.md).
+only the beginning of the description. ` + "`certbook actions NAME`" + ` prints all of it, and also covers [plugins](plugins.md).
 
 Every action has the outputs ` + "`changed`, `skipped`, `failed` and `reverted`" + `, which are true or false, and ` + "`status`" + `:
 ` + "`" + strings.Join(engine.Statuses, "`, `") + "`. Expressions read them as `steps.ID.NAME`" + `. Unless an action says otherwise,
@@ -100,9 +97,7 @@ func describeAction(page *strings.Builder, name string, spec engine.Spec, descri
 	if text := rollbackText(spec); !strings.HasPrefix(text, "not needed") {
 		fmt.Fprintf(page, "\nReverted by a rollback: %s.\n", text)
 	}
-	if spec.Example != "" {
-		fmt.Fprintf(page, "\n```yaml\n%s\n```\n", strings.TrimSpace(spec.Example))
-	}
+	fmt.Fprintf(page, "\n```yaml\n%s\n```\n", strings.TrimSpace(spec.Example))
 }
 
 // TestGroupsOfActions checks that the groups have every action once, and none that does not exist.
