@@ -218,8 +218,9 @@ func read(name string) (Cluster, error) {
 	for _, source := range f.Sources {
 		inventories = append(inventories, source.Inventory)
 	}
-	f.Site = f.Site.Upgraded(inventories, procedure.ReadFile)
 	f.Cluster.memory = f.memory
+	waitsForCA := f.runHasWaited() && len(f.Site.Pending) == 0 // A gate would have left pending work.
+	f.Cluster.memory.Site = f.Site.Upgraded(inventories, waitsForCA, procedure.ReadFile)
 	return f.Cluster, nil
 }
 

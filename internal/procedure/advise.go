@@ -46,8 +46,9 @@ func (r Record) Unused(typed Settings, today Today) []string {
 	advised := r.Advise(p.Playbook, typed, today)
 	overlays, vars := today.permanent()
 	files := without(p.Paths(), slices.Concat(overlays, p.OverlaysOfFleet(), mapped(advised.Paths(), Absolute))...)
-	given := merged(vars, Assigned(advised.Set...), Assigned("exchange=")) // A rollout sets that by itself.
+	given := merged(vars, Assigned(advised.Set...))
 	set := except(without(p.Set, p.ForGates...), func(assignment string) bool { return given.has(NameIn(assignment)) })
+	set = except(set, isAddedByRollout)
 	return slices.Concat(
 		except(files, today.Disk.lacks),
 		mapped(only(files, today.Disk.lacks), func(file string) string { return file + " (not found)" }),
@@ -66,16 +67,19 @@ func (r Record) UnfitForTimer(advised Settings) []string {
 // differ, or if a person has to review some.
 func Common(advised []Settings) (all Settings, isKnown bool) {
 	for _, settings := range advised {
-		settings.Set = except(settings.Set, func(assignment string) bool { return NameIn(assignment) == "exchange" })
+		settings.Set = except(settings.Set, isAddedByRollout)
 		all = all.With(settings)
 	}
 	differs := func(s Settings) bool {
-		others := without(mapped(without(s.Set, all.Set...), NameIn), "exchange")
+		others := except(without(s.Set, all.Set...), isAddedByRollout)
 		return !slices.Equal(s.Paths(), all.Paths()) || len(others)+len(s.Outdated) > 0
 	}
 	all.Exchange = "" // Each cluster has its own directories for an exchange.
 	return all, !slices.ContainsFunc(advised, differs)
 }
+
+// isAddedByRollout reports whether an assignment is the quoted directory for CSRs that a rollout gives each cluster.
+func isAddedByRollout(assignment string) bool { return strings.HasPrefix(assignment, `exchange="`) }
 
 // permanent returns the overlays and the variables that every command has.
 func (t Today) permanent() (overlays []string, vars Variables) {
@@ -101,7 +105,7 @@ func (t Today) take(p Procedure, newer Settings, playbook string) Settings {
 	if newer.Copy != "" {
 		all.Copy = ""
 	}
-	if isNextStage := p.Playbook == playbook && p.isRotating(); isNextStage {
+	if finishesItsWork := p.Playbook == playbook && (p.isRotating() || p.Waits); finishesItsWork {
 		return t.dropping(all.With(newer))
 	}
 
@@ -129,7 +133,7 @@ func (t Today) take(p Procedure, newer Settings, playbook string) Settings {
 			isDoubtful = true
 		case len(doc.Insert) > 0: // Its variables lose against the inventory's, but not against those of its overlays.
 			isDoubtful = isDoubtful || len(doc.Vars.asks()) > 0 || doc.Vars.contradicts(variablesOf(always))
-		case doc.replacesStep(), savesBackups(doc.Vars):
+		case doc.rewritesStep(docs), savesBackups(doc.Vars):
 			isDoubtful = true
 		case doc.Vars.hasAny(isNeeded):
 			isDoubtful = isDoubtful || doc.Vars.hasAny(isBarred) || doc.Vars.hasAny(mayBeTicket)

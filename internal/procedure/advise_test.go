@@ -29,6 +29,7 @@ func TestWhatAdviceTakes(t *testing.T) {
 		{last: "script archive", want: "script archive", review: "script archive"},
 		{last: "keep_for=2y", want: "keep_for=2y", review: "keep_for=2y"},
 		{last: "archive keep_for=2y", inventory: "vars: {keep_for: 1y}", unused: "archive"},
+		{last: "window narrow", want: "window narrow", review: "narrow"},
 		{last: "mixed forcing", want: "mixed forcing", review: "mixed forcing"},
 		{last: "mixed", typed: "mixed", want: "mixed"},
 		{last: "thaw", inventory: "overlays: [freeze]", want: "thaw", review: "thaw"},
@@ -50,6 +51,14 @@ func TestOnlyTheNextStageRepeatsARotation(t *testing.T) {
 		advised := Record{}.WithLast(p).Advise(p.Playbook, Settings{}, site("/a", ""))
 		assert.Equal(t, want, shown(advised.Paths(), advised.Set))
 	}
+}
+
+func TestRunThatWaitsForACAIsRepeatedUntilNothingIsDue(t *testing.T) {
+	run, today := Run{Procedure: renewal("/a", "exchange=pki"), IsHeldBack: true}, site("/a", "")
+	run.IsFinished, run.Waits = false, true
+	record := Record{}.After(run, today)
+	assert.Equal(t, run.Set, record.Advise("renew", Settings{}, today).Set)
+	assert.Equal(t, []string{"--set exchange=pki"}, record.Settled(nil, true).Unused(Settings{}, today))
 }
 
 func TestFilesAreFoundFromTheInventory(t *testing.T) {

@@ -129,19 +129,25 @@ func (d document) awaitsApproval() bool {
 	return slices.ContainsFunc(d.addedSteps(), func(step writtenStep) bool { return step.With["attention"] == true })
 }
 
-// replacesStep reports whether an overlay gives a step another action, which may be stricter or may do nothing.
-func (d document) replacesStep() bool {
-	return slices.ContainsFunc(d.Steps, func(change writtenStep) bool { return change.Action != "" })
+// rewritesStep reports whether an overlay replaces any step, or changes a guarding one. Nobody can tell whether the
+// result is stricter, or does nothing.
+func (d document) rewritesStep(others []document) bool {
+	return slices.ContainsFunc(except(d.Steps, writtenStep.turnsOff), func(change writtenStep) bool {
+		return change.Action != "" || change.guards(others)
+	})
 }
 
-// loosens reports whether an overlay turns a step off, or changes a health gate or a step that other documents add.
+// loosens reports whether an overlay turns any step off, or changes a guarding one.
 func (d document) loosens(others []document) bool {
-	return slices.ContainsFunc(d.Steps, func(change writtenStep) bool {
-		turnsOff := change.Off != "" || strings.EqualFold(change.When, "false")
-		isHealthGate := slices.Contains([]string{"gate", "healthy_before", "ca_gate", "etcd_gate"}, change.ID)
-		isOfOthers := slices.ContainsFunc(others, func(other document) bool { return other.adds(change.ID) })
-		return turnsOff || isHealthGate || isOfOthers
-	})
+	return slices.ContainsFunc(d.Steps, func(change writtenStep) bool { return change.turnsOff() || change.guards(others) })
+}
+
+func (s writtenStep) turnsOff() bool { return s.Off != "" || strings.EqualFold(s.When, "false") }
+
+// guards reports whether the step is a health gate, or one that some documents of the site add.
+func (s writtenStep) guards(docs []document) bool {
+	isHealthGate := slices.Contains([]string{"gate", "healthy_before", "ca_gate", "etcd_gate"}, s.ID)
+	return isHealthGate || slices.ContainsFunc(docs, func(d document) bool { return d.adds(s.ID) })
 }
 
 // reads reports whether an expression in a text reads a variable.

@@ -38,7 +38,7 @@ func (r Record) Settled(hosts map[string]Host, isNothingDue bool) Record {
 	})
 	r.Procedures = mapped(r.Procedures, func(p Procedure) Procedure {
 		if isNothingDue && renews(p.Playbook) { // Pending work has a copy of its own ticket.
-			p.IsFinished = true
+			p.IsFinished, p.Waits = true, false
 		}
 		return p
 	})

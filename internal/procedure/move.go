@@ -1,7 +1,6 @@
 package procedure
 
 import (
-	"cmp"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -82,8 +81,8 @@ func (r Record) SeenFrom(inventory string, disk Disk) Record {
 }
 
 // Upgraded returns a stored record with what release 0.12.0 has not stored. inventories are all that have led to the
-// cluster, the present one first.
-func (r Record) Upgraded(inventories []string, disk Disk) Record {
+// cluster, the present one first. waits is set if its last run waits for an external CA.
+func (r Record) Upgraded(inventories []string, waits bool, disk Disk) Record {
 	inventoryOf := func(s Settings) string {
 		hasFiles := func(inventory string) bool {
 			return slices.ContainsFunc(s.Paths(), func(file string) bool { return isBeside(inventory, file) })
@@ -91,7 +90,9 @@ func (r Record) Upgraded(inventories []string, disk Disk) Record {
 		return inventories[max(0, slices.IndexFunc(inventories, hasFiles))]
 	}
 	r.Procedures = mapped(r.Procedures, func(p Procedure) Procedure {
-		p.Inventory = cmp.Or(p.Inventory, inventoryOf(p.Settings))
+		if p.Inventory == "" && !p.IsFinished {
+			p.Inventory, p.Waits = inventoryOf(p.Settings), waits
+		}
 		p.IsFinished = p.IsFinished || len(p.Outdated) > 0
 		return p
 	})

@@ -28,6 +28,7 @@ type Procedure struct {
 	Inventory string `json:"inventory,omitempty"` // The files are found relative to it.
 
 	IsFinished bool `json:"finished,omitempty"` // The work of its last run is done, so its tickets are used up.
+	Waits      bool `json:"waits,omitempty"`    // That run waits for an external CA, so the next one finishes its work.
 
 	Files    []File   `json:"files,omitempty"`     // They include the overlays of the inventory.
 	ForGates []string `json:"for_gates,omitempty"` // Gates read these assignments of Set.

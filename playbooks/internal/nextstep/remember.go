@@ -25,6 +25,7 @@ func (a Adviser) withProcedure(record procedure.Record, rep *engine.Report) proc
 		IsRepair:   a.Origin.Repair.HasCommand(),
 	}
 	run.IsFinished = !a.leavesWork(rep)
+	run.Waits = waitsForCA(rep)
 	return record.After(run, a.today(record))
 }
 
@@ -33,6 +34,13 @@ func hasChangedHosts(rep *engine.Report) bool {
 	isChange := func(s *engine.StepReport) bool { return s.Status == engine.StatusChanged && s.Effect == engine.Changes }
 	hasChange := func(host string) bool { return slices.ContainsFunc(rep.Steps[host], isChange) }
 	return rep.Outcome == engine.OutcomeReverted || slices.ContainsFunc(rep.Order, hasChange)
+}
+
+// waitsForCA reports whether a run waits for somebody else, and not at a gate of the site.
+func waitsForCA(rep *engine.Report) bool {
+	isSitesGate := func(s *engine.StepReport) bool { return s.Status == engine.StatusFailed && s.FromOverlay }
+	isAtGate := func(host string) bool { return slices.ContainsFunc(rep.Steps[host], isSitesGate) }
+	return rep.IsWaiting() && !slices.ContainsFunc(rep.Order, isAtGate)
 }
 
 // leavesWork reports whether the run may need another one of its playbook, for other hosts or for the next stage.
