@@ -155,6 +155,7 @@ func (s *stepRun) stopForQuestion(failure error) error {
 
 // renewAction gives a repeated try a fresh action, because the old one may have drawn conclusions from requests that
 // have failed. One that has begun to change files or objects stays: its rollback and its outputs need what it has saved.
+// It learns of the cut from its view of the run.
 func (s *stepRun) renewAction(ctx context.Context) error {
 	_, followsFiles := s.action.(Follower)
 	isRestart := followsFiles && s.step.spec.OnlyRestarts

@@ -41,10 +41,10 @@ type Inventory struct {
 	opened  *Secrets            // the decrypted secrets; nil if they are not open
 	parents map[string][]string // by name, the groups that list a host or group; see Index
 
-	unprefixedVariables
+	unprefixedVariables //nolint:unused // The package unprefixed reaches it through its method.
 }
 
-type unprefixedVariables = unprefixed.Variables
+type unprefixedVariables = unprefixed.Variables //nolint:unused // The alias keeps the field unexported.
 
 // Host is one machine.
 type Host struct {

@@ -17,6 +17,7 @@ import (
 
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
@@ -167,6 +168,9 @@ func (a *CopyFile) Describe() contract.Description {
 func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	a.workspace = a.workspace.At(a.Save, "", "")
 	a.hasDirectory = false
+	if inrun.FollowsCut(p) {
+		a.failures = nil
+	}
 	res := engine.Result{}
 	if a.From == "controller" && a.text == nil {
 		res.Controller = controller.Abs(a.Src)

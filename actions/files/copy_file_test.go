@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun/inruntest"
 	"certbook/actions/node/nodetest"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -287,4 +288,15 @@ func TestCopyFileExchangeLink(t *testing.T) {
 		_, err := push.Check(t.Context(), h)
 		require.ErrorContains(t, err, "on the controller is a symbolic link, which is not allowed for secrets", file)
 	}
+}
+
+func TestAnOptionalCopyIsTriedAgainAfterACut(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/src"), "new", 0o644)
+	a := copyOf("/src", "/dest")
+	a.Optional, a.failures = true, map[string]engine.Finding{"": {What: "the connection was lost"}}
+	res, err := a.Check(t.Context(), inruntest.AfterCut(h, nil, a))
+	require.NoError(t, err)
+	require.Empty(t, res.Findings)
+	require.Len(t, res.Changes, 1)
 }

@@ -35,12 +35,30 @@ type RenewKubeletServer struct {
 	OnlyRemove bool `yaml:"only_remove" doc:"only move aside a damaged pair, or that of another node; a later step must restart the kubelet"`
 
 	files     issue.Files
-	removed   []string // what only_remove has moved aside
+	removed   []string // what the step has moved aside
 	applied   bool
 	failure   error // why Apply has restored the old pair, or nil
 	workspace engine.Workspace
 
 	service *restart.RestartService // A second restart must be watched as closely as the first.
+
+	forNewPair, forOldPair kubeletRestart
+}
+
+// kubeletRestart is a restart that must not be repeated after a lost connection.
+type kubeletRestart struct {
+	before *systemd.Unit // It is nil unless the restart has begun, and the step has not seen how it has ended.
+}
+
+// end notes how the work around the restart has ended. It reports whether that was cut off, and so has no result.
+func (r *kubeletRestart) end(ctx context.Context, p engine.Probe, err error) (isCutOff bool) {
+	if err != nil {
+		if _, unreachable := p.Now(ctx); unreachable != nil || ctx.Err() != nil {
+			return true
+		}
+	}
+	r.before = nil
+	return false
 }
 
 // RenewKubeletServerSpec describes the action renew-kubelet-server.
@@ -169,6 +187,9 @@ func (a *RenewKubeletServer) CheckStart(
 
 // Check implements engine.Action.
 func (a *RenewKubeletServer) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	if begun, by := inrun.Of(p).CutOff(); by != nil && !a.applied { // The kubelet may be starting, so its files say nothing yet.
+		return engine.Result{Changes: begun}, nil
+	}
 	pair, err := a.readPair(ctx, p)
 	if err != nil || pair == nil {
 		return engine.Result{}, err
@@ -239,6 +260,12 @@ func isRegeneratedLater(p engine.Probe) bool {
 
 // Apply implements engine.Applier.
 func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
+	switch { // A try that was cut off has come so far.
+	case a.failure != nil:
+		return a.restoreOldPair(ctx, h)
+	case a.forNewPair.before != nil:
+		return a.awaitNewPair(ctx, h)
+	}
 	pair, err := a.readPair(ctx, h)
 	if err != nil || pair == nil {
 		return err
@@ -252,17 +279,27 @@ func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 		return a.files.Discard(ctx, h, files...)
 	}
 	if len(files) > 0 {
+		a.removed = files
 		if err := a.files.Retire(ctx, h, files...); err != nil {
 			return err
 		}
 	}
-	err = a.regenerate(ctx, h, files)
+	return a.awaitNewPair(ctx, h)
+}
+
+// awaitNewPair has the kubelet generate a pair in the place of the one that was moved aside.
+func (a *RenewKubeletServer) awaitNewPair(ctx context.Context, h engine.Host) error {
+	err := a.regenerate(ctx, h, a.removed)
 	a.applied = err == nil
-	if err == nil || ctx.Err() != nil {
+	if isCutOff := a.forNewPair.end(ctx, h, err); isCutOff || err == nil {
 		return err
 	}
-	// The kubelet must not stay without a certificate. It gets the old one back, and Check reports the failure.
 	a.failure = err
+	return a.restoreOldPair(ctx, h)
+}
+
+// restoreOldPair follows a failure, which Check then reports. The kubelet must not stay without a certificate.
+func (a *RenewKubeletServer) restoreOldPair(ctx context.Context, h engine.Host) error {
 	withOldPair := a.Revert(ctx, h)
 	if withOldPair != nil && !errors.Is(withOldPair, replaced.ErrNotRestored) {
 		if errors.Is(withOldPair, errStillDown) || withOldPair.Error() == a.failure.Error() {
@@ -278,7 +315,7 @@ func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 
 // regenerate restarts the kubelet, and records what it has put in the place of the retired files.
 func (a *RenewKubeletServer) regenerate(ctx context.Context, h engine.Host, retired []string) error {
-	if err := a.restart(ctx, h); err != nil {
+	if err := a.restart(ctx, h, &a.forNewPair); err != nil {
 		// Anybody may have made what is there now. A rollback keeps a copy of it, even if this cannot be recorded.
 		_ = record.Settle(ctx, h, a.files.Dir, a.workspace.Step, retired...)
 		return err
@@ -288,12 +325,19 @@ func (a *RenewKubeletServer) regenerate(ctx context.Context, h engine.Host, reti
 }
 
 // restart restarts the kubelet and waits until it serves the certificate on disk.
-func (a *RenewKubeletServer) restart(ctx context.Context, h engine.Host) error {
+func (a *RenewKubeletServer) restart(ctx context.Context, h engine.Host, r *kubeletRestart) error {
 	if a.service == nil {
 		a.service = &restart.RestartService{Name: "kubelet", DaemonReload: true, Wait: a.Wait}
 	}
-	if err := a.service.Apply(ctx, h); err != nil {
+	kubelet, err := systemd.Show(ctx, h, "kubelet")
+	if err != nil {
 		return err
+	}
+	if hasHappened := r.before != nil && kubelet.IsRestartedSince(*r.before); !hasHappened {
+		r.before = &kubelet
+		if err := a.service.Apply(ctx, h); err != nil {
+			return err
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
 	defer cancel()
@@ -323,7 +367,8 @@ func (a *RenewKubeletServer) Revert(ctx context.Context, h engine.Host) error {
 	if err != nil || pair == nil || pair.isServed() {
 		return err
 	}
-	err = a.restart(ctx, h)
+	err = a.restart(ctx, h, &a.forOldPair)
+	a.forOldPair.end(ctx, h, err)
 	if isFailedStart(err) && isFailedStart(a.failure) {
 		return errStillDown
 	}

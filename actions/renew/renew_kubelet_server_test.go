@@ -1,21 +1,26 @@
 package renew
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun/inruntest"
 	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/engine/host"
+	"certbook/internal/contract"
 	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
@@ -216,4 +221,44 @@ func TestTheKubeletsNewKeyKeepsItsReaders(t *testing.T) {
 	info, err := os.Stat(at(kubeletKey))
 	require.NoError(t, err)
 	require.Equal(t, os.FileMode(0o640), info.Mode())
+}
+
+// cutByRestart is a host whose connection is lost during the restart of a service.
+type cutByRestart struct {
+	engine.Host
+	lost   error
+	isOnce bool
+}
+
+func (h *cutByRestart) Exec(ctx context.Context, c engine.Command) (out engine.Output, err error) {
+	if h.lost == nil {
+		out, err = h.Host.Exec(ctx, c)
+	}
+	if slices.Contains(c.Argv, "restart") {
+		h.lost = errors.New("the connection was lost")
+		_, h.isOnce = contract.OnceOf(ctx)
+	}
+	return out, cmp.Or(h.lost, err)
+}
+
+func (h *cutByRestart) Now(context.Context) (time.Time, error) { return time.Now(), h.lost }
+
+func TestAKubeletIsRestartedOnceDespiteACut(t *testing.T) {
+	t.Parallel()
+	h, at := ownKubelet(t, time.Now().AddDate(0, 0, 10), true)
+	a, cut := kubeletServer(), &cutByRestart{Host: h}
+	first, err := a.Check(t.Context(), h)
+	require.NoError(t, err)
+	require.ErrorContains(t, a.Apply(t.Context(), cut), "was lost")
+	require.False(t, cut.isOnce, "the engine would skip the restart with the old pair")
+
+	second, err := a.Check(t.Context(), inruntest.AfterCut(h, first.Changes, a))
+	require.NoError(t, err)
+	require.Len(t, second.Changes, 1)
+	require.NoError(t, a.Apply(t.Context(), h))
+	last, err := a.Check(t.Context(), h)
+	require.NoError(t, err)
+	require.Empty(t, last.Findings)
+	require.Len(t, last.Done, 1)
+	require.Equal(t, "restart\n", nodetest.Text(t, at("/restarts")))
 }

@@ -21,8 +21,7 @@ func (a *RestartService) checkAfterCut(ctx context.Context, p engine.Probe, u sy
 		a.before, a.began, a.beforeStep = cut.before, cut.began, cut.beforeStep
 		a.dependents, a.hasUntriedSettings = cut.dependents, cut.hasUntriedSettings
 		wasAsked := !a.began.IsZero()
-		isUnderWay := u.IsChanging() && u.Active != a.before.Active
-		a.isRestarted = wasAsked && (isUnderWay || u.HasStartedSince(a.before.Invocation))
+		a.isRestarted = wasAsked && u.IsRestartedSince(a.before)
 		return engine.Result{Changes: begun}, nil
 	}
 	// Much may have happened before a resume, so the state of the service comes first.

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/inrun/inruntest"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
@@ -13,17 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
-
-// afterCut is the probe of the Check that follows a lost connection.
-type afterCut struct {
-	engine.Probe
-	inrun.Outside
-	begun []engine.Change
-	by    engine.Action
-}
-
-func (p afterCut) RunView() inrun.View                      { return p }
-func (p afterCut) CutOff() ([]engine.Change, engine.Action) { return p.begun, p.by }
 
 func TestAServiceIsRestartedOnceAndStillProved(t *testing.T) {
 	for name, c := range map[string]struct{ hasRestarted, isResumed bool }{
@@ -46,9 +35,9 @@ func TestAServiceIsRestartedOnceAndStillProved(t *testing.T) {
 					require.Error(t, cut.Apply(t.Context(), f))
 				}
 
-				probe := afterCut{Probe: f, begun: first.Changes, by: &cut}
+				probe := inruntest.AfterCut(f, first.Changes, &cut)
 				if c.isResumed {
-					probe.by = nil
+					probe = inruntest.AfterCut(f, first.Changes, nil)
 				}
 				second, err := fresh.Check(t.Context(), probe)
 				require.NoError(t, err)
@@ -73,7 +62,7 @@ func TestAForcedRestartGoesOnWithTheComponentsThatAreLeft(t *testing.T) {
 		require.NoError(t, err)
 		nodetest.RunStep(t, forced("kube-apiserver"), n) // The cut try has not seen this succeed.
 
-		second, err := fresh.Check(t.Context(), afterCut{Probe: n, begun: first.Changes, by: cut})
+		second, err := fresh.Check(t.Context(), inruntest.AfterCut(n, first.Changes, cut))
 		require.NoError(t, err)
 		require.Len(t, second.Changes, 2)
 		require.NoError(t, fresh.Apply(t.Context(), n))

@@ -36,6 +36,7 @@ type RestartService struct {
 	before  systemd.Unit
 	health  string // URL, or ""
 
+	isStep      bool      // Otherwise it is part of another action, which may restart the service twice.
 	began       time.Time // The step has called systemctl at this time.
 	continues   bool      // This try goes on from one that was cut off; see cut_off.go.
 	isRestarted bool      // That try has restarted the service, so this one only waits for it.
@@ -50,7 +51,7 @@ type RestartService struct {
 // RestartServiceSpec describes the action restart-service.
 func RestartServiceSpec() engine.Spec {
 	return engine.Spec{
-		New:                func(engine.Workspace) engine.Action { return &RestartService{} },
+		New:                func(engine.Workspace) engine.Action { return &RestartService{isStep: true} },
 		Verb:               "restart",
 		OnlyRestarts:       true,
 		Object:             "service",

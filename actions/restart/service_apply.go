@@ -102,7 +102,10 @@ func (a *RestartService) command(ctx context.Context, h engine.Host, op operatio
 		a.dependents = a.runningDependents(ctx, h)
 	}
 	a.began = cmp.Or(a.began, time.Now())
-	return a.systemctl(contract.WithOnce(ctx, contract.Once{}), h, op)
+	if a.isStep {
+		ctx = contract.WithOnce(ctx, contract.Once{})
+	}
+	return a.systemctl(ctx, h, op)
 }
 
 // load restarts or reloads the service, and waits until it is up.

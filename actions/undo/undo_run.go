@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
@@ -144,6 +145,9 @@ func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]record.History, e
 
 // Check implements engine.Action.
 func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	if inrun.FollowsCut(p) {
+		a.homes = nil
+	}
 	files, res, err := a.choose(ctx, p)
 	if err == nil {
 		err = a.checkController(ctx, p, &res)

@@ -39,3 +39,10 @@ func Restarts(p engine.Probe, service string) bool {
 		return c.Restarts == service || strings.TrimSuffix(c.Subject, ".service") == service
 	})
 }
+
+// FollowsCut reports whether the same action is checked again because its connection was lost. It must then forget the
+// failures that it has noted.
+func FollowsCut(p engine.Probe) bool {
+	_, by := Of(p).CutOff()
+	return by != nil
+}

@@ -54,6 +54,12 @@ func (u Unit) HasStartedSince(invocation string) bool {
 	return u.Invocation != "" && u.Invocation != invocation
 }
 
+// IsRestartedSince reports whether a restart has happened since an earlier state, or is under way.
+func (u Unit) IsRestartedSince(earlier Unit) bool {
+	isUnderWay := u.IsChanging() && u.Active != earlier.Active
+	return isUnderWay || u.HasStartedSince(earlier.Invocation)
+}
+
 // RunsToCompletion reports whether the unit is inactive after a successful start.
 func (u Unit) RunsToCompletion() bool { return u.Oneshot && !u.RemainsAfterExit }
 

@@ -140,7 +140,7 @@ func (a *approveKubelets) Apply(ctx context.Context, h engine.Host) error {
 		}
 	}
 	a.prove(ctx, h)
-	a.applied = true
+	a.applied = ctx.Err() == nil // After a lost connection, its findings say nothing about the kubelets.
 	return ctx.Err()
 }
 

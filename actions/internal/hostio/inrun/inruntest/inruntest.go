@@ -1,0 +1,22 @@
+// Package inruntest lets the test of an action take the place of the engine.
+package inruntest
+
+import (
+	"certbook/actions/internal/hostio/inrun"
+	"certbook/engine"
+)
+
+// AfterCut returns the probe of the Check that follows a lost connection. by is nil for a resumed run.
+func AfterCut(p engine.Probe, begun []engine.Change, by engine.Action) engine.Probe {
+	return afterCut{Probe: p, begun: begun, by: by}
+}
+
+type afterCut struct {
+	engine.Probe
+	inrun.Outside
+	begun []engine.Change
+	by    engine.Action
+}
+
+func (p afterCut) RunView() inrun.View                      { return p }
+func (p afterCut) CutOff() ([]engine.Change, engine.Action) { return p.begun, p.by }
