@@ -30,6 +30,7 @@ func TestWhatAdviceTakes(t *testing.T) {
 		{last: "keep_for=2y", want: "keep_for=2y", review: "keep_for=2y"},
 		{last: "archive keep_for=2y", inventory: "vars: {keep_for: 1y}", unused: "archive"},
 		{last: "window narrow", want: "window narrow", review: "narrow"},
+		{last: "patient", unused: "patient"},
 		{last: "mixed forcing", want: "mixed forcing", review: "mixed forcing"},
 		{last: "mixed", typed: "mixed", want: "mixed"},
 		{last: "thaw", inventory: "overlays: [freeze]", want: "thaw", review: "thaw"},

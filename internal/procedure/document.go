@@ -129,25 +129,26 @@ func (d document) awaitsApproval() bool {
 	return slices.ContainsFunc(d.addedSteps(), func(step writtenStep) bool { return step.With["attention"] == true })
 }
 
-// rewritesStep reports whether an overlay replaces any step, or changes a guarding one. Nobody can tell whether the
+// rewritesStep reports whether an overlay replaces any step, or changes one that others add. Nobody can tell whether the
 // result is stricter, or does nothing.
 func (d document) rewritesStep(others []document) bool {
 	return slices.ContainsFunc(except(d.Steps, writtenStep.turnsOff), func(change writtenStep) bool {
-		return change.Action != "" || change.guards(others)
+		return change.Action != "" || change.isAddedBy(others)
 	})
 }
 
-// loosens reports whether an overlay turns any step off, or changes a guarding one.
+// loosens reports whether an overlay turns any step off, or changes a health gate or a step that others add.
 func (d document) loosens(others []document) bool {
-	return slices.ContainsFunc(d.Steps, func(change writtenStep) bool { return change.turnsOff() || change.guards(others) })
+	return slices.ContainsFunc(d.Steps, func(change writtenStep) bool {
+		isHealthGate := slices.Contains([]string{"gate", "healthy_before", "ca_gate", "etcd_gate"}, change.ID)
+		return change.turnsOff() || isHealthGate || change.isAddedBy(others)
+	})
 }
 
 func (s writtenStep) turnsOff() bool { return s.Off != "" || strings.EqualFold(s.When, "false") }
 
-// guards reports whether the step is a health gate, or one that some documents of the site add.
-func (s writtenStep) guards(docs []document) bool {
-	isHealthGate := slices.Contains([]string{"gate", "healthy_before", "ca_gate", "etcd_gate"}, s.ID)
-	return isHealthGate || slices.ContainsFunc(docs, func(d document) bool { return d.adds(s.ID) })
+func (s writtenStep) isAddedBy(docs []document) bool {
+	return slices.ContainsFunc(docs, func(d document) bool { return d.adds(s.ID) })
 }
 
 // reads reports whether an expression in a text reads a variable.

@@ -21,6 +21,7 @@ var files = map[string]string{
 	"script":    "{version: 1, steps: [{id: restart, action: run-command}]}",
 	"archive":   "{version: 1, vars: {keep_for: 0}}",
 	"narrow":    "{version: 1, steps: [{id: window, with: {open: [sat]}}]}",
+	"patient":   "{version: 1, steps: [{id: gate, timeout: 1h}]}",
 	"thaw":      "{version: 1, vars: {frozen: false}}",
 	"long":      "{version: 1, vars: {validity: 5y}}",
 	"copy":      "{version: 1, vars: {force: {default: false}}}",
