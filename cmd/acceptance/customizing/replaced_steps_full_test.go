@@ -4,6 +4,7 @@ package customizing_test
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -23,7 +24,7 @@ func TestRunWithoutEachStep(t *testing.T) {
 		for _, id := range slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(needed, id) }) {
 			for name, change := range map[string]string{"off": turnedOff, "replaced": replaced} {
 				t.Run(playbook+"/"+id+"/"+name, func(t *testing.T) {
-					s := clitest.NewSandbox(t, 9*24*time.Hour, func(string) {})
+					s := clitest.NewSandbox(t, 9*24*time.Hour, func(root string) { require.NoError(t, os.Mkdir(root+"/root", 0o700)) })
 					overlay := clitest.Overlay(t, fmt.Sprintf("- {id: %s, %s}", id, change))
 					if id == "restart" {
 						overlay = append(overlay, clitest.Overlay(t, "- {id: verify, retry: null}")...)

@@ -1,0 +1,46 @@
+package engine_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"certbook/engine"
+	"certbook/internal/contract"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestFindingIsCheckedAgainAfterAChange(t *testing.T) {
+	for name, c := range map[string]struct {
+		mended     string
+		recheckErr error
+		findings   int
+	}{
+		"the change fixes it":      {mended: "a"},
+		"it fixes something else":  {mended: "b", findings: 1},
+		"the second check is lost": {mended: "a", recheckErr: errors.New("no answer"), findings: 1},
+	} {
+		w := newWorld()
+		w.keys["m1/a"] = "bad"
+		w.hook["m1 get a"] = func(ctx context.Context) error {
+			if contract.IsRecheck(ctx) {
+				return c.recheckErr
+			}
+			return nil
+		}
+		book := compiler(t, one("  - {id: look, action: preflight, with: {key: a}}\n  - {id: mend, action: put, with: {key: "+c.mended+"}}\n"))
+		book.Registry["preflight"] = book.Registry["find"]
+		plan, err := book.Compile()
+		require.NoError(t, err)
+		rep := w.runner().Run(t.Context(), plan, engine.Origin{})
+		require.NoError(t, rep.Err, name)
+		require.Len(t, rep.Hosts["m1"].Findings, c.findings, name)
+
+		fromLog := engine.Replay{Registry: book.Registry}
+		for _, e := range w.events {
+			fromLog.Add(e)
+		}
+		require.Len(t, fromLog.Report().Hosts["m1"].Findings, c.findings, name)
+	}
+}
