@@ -111,8 +111,9 @@ func sumUpSteps(steps []*engine.StepReport) (s hostSteps) {
 		}
 		s.changed = s.changed || changesOrWould(step)
 		s.canChange = s.canChange || step.Effect == engine.Changes
-		isNamedRenewal := step.ID == "renew" // An overlay may have replaced its action by a script.
-		s.canRenew = s.canRenew || step.Role == engine.RoleRenewsDue || isNamedRenewal
+		isScript := step.ID == "renew" && step.Role != engine.RoleRenewsDue // No plan knows what that will renew.
+		isForecast := step.Status == engine.StatusPlanned || step.Status == engine.StatusPending
+		s.canRenew = s.canRenew || step.Role == engine.RoleRenewsDue || isScript && !isForecast
 		s.skipsKubeletServer = s.skipsKubeletServer || step.Role == engine.RoleRenewsKubelet
 	}
 	return s

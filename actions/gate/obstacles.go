@@ -144,6 +144,7 @@ func removeCopies(pods kube.Pods) string {
 
 // This much must be free for engine.ScratchDir. /run is small on a healthy machine, so the usual limits do not apply.
 const (
+	scratchParent = "/run"
 	scratchMiB    = 2
 	scratchInodes = 100
 )
@@ -151,21 +152,19 @@ const (
 // lackOfRoom reports a file system that has too little space or too few inodes. index is that of its path, and
 // engine.ScratchDir comes after the last one.
 func (a *Preflight) lackOfRoom(index, free string, want, wantInScratch int, unit string) []engine.Finding {
-	dirs := append(slices.Clone(a.Paths), path.Dir(engine.ScratchDir))
+	dirs := append(slices.Clone(a.Paths), scratchParent)
 	i, errIndex := strconv.Atoi(index)
 	n, errFree := strconv.Atoi(free)
-	cure := display.Message("delete files there; 'certbook prune' deletes old backups")
+	full := engine.Finding{Code: codes.DiskFull, Cure: display.Message("delete files there; 'certbook prune' deletes old backups")}
 	if i == len(a.Paths) {
 		want = min(want, wantInScratch)
-		cure = display.Message("delete files there, because new certificates are staged in it, and containers need it to start")
+		full.Subject = scratchParent
+		full.Cure = display.Message("delete files there, because new certificates are staged in it, and containers need it to start")
 	}
 	isUnderstood := errIndex == nil && errFree == nil && i >= 0 && i < len(dirs)
 	if !isUnderstood || n >= want {
 		return nil
 	}
-	return []engine.Finding{{
-		Code: codes.DiskFull,
-		What: display.Message("%s has only %d %s free, and needs %d", dirs[i], n, unit, want),
-		Cure: cure,
-	}}
+	full.What = display.Message("%s has only %d %s free, and needs %d", dirs[i], n, unit, want)
+	return []engine.Finding{full}
 }

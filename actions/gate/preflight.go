@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -25,7 +26,9 @@ import (
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/actions/node"
+	"certbook/actions/renew"
 	"certbook/engine"
+	"certbook/engine/language"
 	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/advice"
@@ -160,7 +163,9 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	hasOnlyEtcdUnit := isEtcdUnitHost(layout)
 	for _, f := range a.obstacles(layout, s.facts) {
 		// Swap only matters if the run restarts the kubelet, and the step that does so refuses it then.
-		if isSwap(f) && (inrun.Of(p).ChecksStartOf("kubelet") || startup.KubeletIsDown(ctx, p, layout)) {
+		isHarmlessSwap := isSwap(f) && (inrun.Of(p).ChecksStartOf("kubelet") || startup.KubeletIsDown(ctx, p, layout))
+		isUnusedScratch := f.Subject == scratchParent && (layout.Worker || staysUnchanged(ctx, p))
+		if isHarmlessSwap || isUnusedScratch {
 			res.Warnings = append(res.Warnings, f.What+"; "+f.Cure)
 			continue
 		}
@@ -203,6 +208,17 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	}
 	res.Outputs = out
 	return res, inOneLine(problems)
+}
+
+// staysUnchanged reports whether a later step of find-work is going to find nothing to do on the host.
+func staysUnchanged(ctx context.Context, p engine.Probe) bool {
+	steps, _ := inrun.Of(p).MayFollow(ctx, renew.FindWorkSpec().New(engine.Workspace{}), Readiness{})
+	if len(steps) == 0 {
+		return false
+	}
+	res, err := steps[0].Check(ctx, p)
+	outputs, _ := language.ValueOf(reflect.ValueOf(res.Outputs)).(map[string]any)
+	return err == nil && outputs["will_change"] == false
 }
 
 // inOneLine is errors.Join with semicolons in place of line breaks.

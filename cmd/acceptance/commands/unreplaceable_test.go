@@ -67,3 +67,13 @@ func TestImmutableCertificateOfTheKubelet(t *testing.T) {
 	require.Contains(t, s.Ends(1, "plan"), fix)
 	require.Contains(t, s.Ends(1, "run", "--yes"), fix)
 }
+
+func TestFullRunDirectoryOnlyStopsAMasterThatChanges(t *testing.T) {
+	s := clitest.NewSandbox(t, 9*24*time.Hour, func(string) {})
+	s.Ends(0, "run", "--yes", "--limit", "m1")
+	clitest.MountTmpfs(t, s.Dir+"/m1/run/certbook", "size=4k")
+	const full = "/run has only 1 MiB free"
+	require.Contains(t, s.Ends(1, "run", "--yes", "--set", "force=true"), "m1: preflight: "+full)
+	require.Contains(t, s.Ends(0, "run", "--yes"), full)
+	require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m2", "ca.crt"), s.PKI("m2", "apiserver.crt"), 300))
+}

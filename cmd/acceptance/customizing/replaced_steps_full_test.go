@@ -44,6 +44,7 @@ func TestRenewalByAScript(t *testing.T) {
 	nodetest.Put(t, s.Site, `{version: 1, steps: [
   {id: renew, action: run-command, with: {argv: [kubeadm, certs, renew, all], undo: ["true"]}}]}`, 0o600)
 	before := s.Files(t)
+	require.NotContains(t, s.Exits(t, 0, "certbook", "plan", "-i", s.Inventory, "-f", s.Site), "Needs attention")
 	out := s.Exits(t, 0, "certbook", "run", "--yes", "-i", s.Inventory, "--limit", "m1", "-f", s.Site)
 	require.Regexp(t, `renewed +11 certificates, valid until`, out)
 	require.Regexp(t, `restarted +kubelet, kube-controller-manager, kube-scheduler`, out)
