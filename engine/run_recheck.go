@@ -14,21 +14,13 @@ import (
 // recheckTimeout limits the repeated checks of one host.
 const recheckTimeout = 30 * time.Second
 
-// recheck repeats the checks that have reported something before the last change by a step of the user.
+// recheck repeats the checks that have reported something, if a step of the user has made a change. That includes the
+// checks after the change, because a master may have reused what an earlier one had read of the cluster.
 func (x *execution) recheck(ctx context.Context) {
-	if x.plan.Run.Plan {
-		return
+	hasChangeOfUser := func(name string) bool {
+		return slices.ContainsFunc(x.endedSteps(x.hosts[name]), endedStep.isChangeOfUser)
 	}
-	changedAt := 0
-	for _, name := range x.plan.HostNames() {
-		for _, ended := range x.endedSteps(x.hosts[name]) {
-			isOfUser := !ended.run.step.isBuiltIn() || ended.run.step.isCommand()
-			if isOfUser && ended.result.Status == StatusChanged {
-				changedAt = max(changedAt, ended.result.at)
-			}
-		}
-	}
-	if changedAt == 0 || x.halted(ctx) {
+	if x.plan.Run.Plan || !slices.ContainsFunc(x.plan.HostNames(), hasChangeOfUser) || x.halted(ctx) {
 		return
 	}
 	x.forEachHost(x.plan.HostNames(), func(h *hostState) {
@@ -38,7 +30,7 @@ func (x *execution) recheck(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
 		defer cancel()
 		for _, ended := range x.endedSteps(h) {
-			if ended.isReported && ended.result.at < changedAt {
+			if ended.isReported {
 				ended.run.checkAgain(ctx, ended.hasFindings)
 			}
 		}
@@ -51,6 +43,11 @@ type endedStep struct {
 	result      *loggedResult
 	hasFindings bool
 	isReported  bool // It is a check, and the summary would have its findings or warnings.
+}
+
+func (e endedStep) isChangeOfUser() bool {
+	isOfUser := !e.run.step.isBuiltIn() || e.run.step.isCommand() // A command may have replaced a built-in step.
+	return isOfUser && e.result.Status == StatusChanged
 }
 
 // endedSteps returns the steps that have a result on a host.

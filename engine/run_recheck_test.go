@@ -44,3 +44,20 @@ func TestFindingIsCheckedAgainAfterAChange(t *testing.T) {
 		require.Len(t, fromLog.Report().Hosts["m1"].Findings, c.findings, name)
 	}
 }
+
+// The second master may report what the first one has read of the cluster before the change.
+func TestFindingAfterTheChangeIsCheckedAgain(t *testing.T) {
+	w := newWorld()
+	w.keys["m1/a"] = "bad"
+	isRechecked := false
+	w.hook["m1 get a"] = func(ctx context.Context) error {
+		isRechecked = contract.IsRecheck(ctx)
+		return nil
+	}
+	book := compiler(t, one("  - {id: mend, action: put, with: {key: b}}\n  - {id: look, action: preflight, with: {key: a}}\n"))
+	book.Registry["preflight"] = book.Registry["find"]
+	plan, err := book.Compile()
+	require.NoError(t, err)
+	require.NoError(t, w.runner().Run(t.Context(), plan, engine.Origin{}).Err)
+	require.True(t, isRechecked)
+}

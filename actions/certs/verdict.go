@@ -51,6 +51,7 @@ func (c Controller) conclude(rep *engine.Report) {
 		warnOfAggregatedAPIs(rep.Steps[name])
 		dropWarningsAboutPlannedCopies(rep.Steps[name])
 		noteRenewalsByCommands(rep.Steps[name])
+		dropSettledWarnings(rep.Steps[name])
 
 		isExplained := len(engine.Problems(host.Findings)) > 0 || steps.changed || host.Err != nil
 		if unproven := Unproven(steps.proofs.Uses); len(unproven) > 0 && !isExplained {
@@ -65,6 +66,18 @@ func (c Controller) conclude(rep *engine.Report) {
 	reportEmptyMasters(rep)
 	c.concludeLeftOut(rep)
 	c.addFlags(rep)
+}
+
+// dropSettledWarnings removes from the outputs of verify-certs the warnings that the step no longer has, because it was
+// repeated at the end of the run. The status takes them from the outputs.
+func dropSettledWarnings(steps []*engine.StepReport) {
+	for _, step := range steps {
+		if proofs, ok := step.Outputs.(Proofs); ok {
+			isSettled := func(warning string) bool { return !slices.Contains(step.Warnings, warning) }
+			proofs.Cluster.Warnings = slices.DeleteFunc(slices.Clone(proofs.Cluster.Warnings), isSettled)
+			step.Outputs = proofs
+		}
+	}
 }
 
 // mastersBeyondLimit describes the masters that --limit leaves out, as far as they were read.
