@@ -66,6 +66,7 @@ var commands = map[string][]command{
 	},
 	"kubectl": {
 		{"get (nodes|node|no)", []option{kubeconfigFlag, serverFlag, timeoutFlag, {"no-headers", "", noValue}}, getNodes},
+		{"get (nodes|node|no) m[123]", []option{kubeconfigFlag, {"output", "o", `jsonpath=\{\.spec\.unschedulable\}`}}, getUnschedulable},
 		{"get", []option{kubeconfigFlag, serverFlag, timeoutFlag, rawFlag}, rawRequest},
 		{"create|replace", []option{kubeconfigFlag, serverFlag, timeoutFlag, rawFlag, {"validate", "", "false"}, {"filename", "f", "-"}}, rawRequest},
 	},

@@ -55,6 +55,7 @@ var answers = []answer{
 	{"kubectl get nodes" + asAdmin, `NAME +STATUS +ROLES +AGE +VERSION\n(m\d +Ready +control-plane +\d+d +v1.34.4\n){3}`, 0},
 	{"kubectl get nodes" + asAdmin + " --no-headers", `(m\d +Ready [^\n]*\n){3}`, 0},
 	{"KUBECONFIG=/etc/kubernetes/admin.conf kubectl get no", `NAME .*`, 0},
+	{"kubectl get node m1" + asAdmin + " --output=jsonpath={.spec.unschedulable}", ``, 0},
 	{"kubectl get nodes", ``, 1}, // Root has no kubeconfig on m1.
 	{"kubectl get --raw /readyz" + asAdmin, `ok`, 0},
 

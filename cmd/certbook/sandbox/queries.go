@@ -102,6 +102,14 @@ func getNodes(c call) error {
 	return table.Flush()
 }
 
+// getUnschedulable prints nothing, as kubectl does for a node that is not cordoned. No node of the sandbox ever is.
+func getUnschedulable(c call) error {
+	if c.flag("output") == "" {
+		return c.notEmulated()
+	}
+	return askAPIServer(c, "/api/v1/nodes")
+}
+
 // nodeStatus calls a master ready if its kubelet runs, and has a certificate that its API server accepts.
 func nodeStatus(root string) string {
 	state, unitErr := readUnit(root, "kubelet")
