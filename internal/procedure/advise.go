@@ -23,6 +23,16 @@ type Today struct {
 // Advise returns the settings with which a playbook is advised: those that were typed, and the site's own steps from
 // older runs. What a person has to review first is in Outdated. r must be [Record.SeenFrom] today's inventory.
 func (r Record) Advise(playbook string, typed Settings, today Today) Settings {
+	advised := r.completed(playbook, typed, today)
+	if playbook == "recover" { // Nothing may hold up a recovery, so its command is always shown.
+		return today.dropping(advised, advised.Outdated...)
+	}
+	advised.Outdated = append(advised.Outdated, r.displacedBy(typed, playbook, today)...)
+	return advised
+}
+
+// completed returns what was typed together with the site's own steps, and with the overlays of its fleet.
+func (r Record) completed(playbook string, typed Settings, today Today) Settings {
 	advised := typed
 	for _, p := range slices.Backward(r.Behind(playbook)) {
 		p.Settings = today.take(p, advised, playbook)
@@ -33,11 +43,19 @@ func (r Record) Advise(playbook string, typed Settings, today Today) Settings {
 		advised = p.hidingTickets().With(advised)
 	}
 	ofFleet := today.Fit(playbook, Procedure{Settings: Settings{Overlays: except(today.Fleet, today.Disk.lacks)}})
-	advised = ofFleet.With(advised)
-	if playbook == "recover" { // Nothing may hold up a recovery, so its command is always shown.
-		return today.dropping(advised, advised.Outdated...)
+	return ofFleet.With(advised)
+}
+
+// displacedBy returns the remembered files that a command only lacks because a typed file uses one of their step ids.
+// The run would be warned about them, and no command can have both, so a person has to choose.
+func (r Record) displacedBy(typed Settings, playbook string, today Today) []string {
+	lacking := r.Lacking(Procedure{Playbook: playbook, Files: mapped(typed.Paths(), today.Disk.file)}, today.Disk)
+	fitting := typed.Restoring(lacking, today.Disk)
+	if slices.Equal(fitting.Paths(), typed.Paths()) {
+		return nil
 	}
-	return advised
+	restored := only(pathsOf(lacking), among(r.completed(playbook, fitting, today).Paths()))
+	return without(restored, r.completed(playbook, typed, today).Paths()...)
 }
 
 // Unused returns what the last renewal had besides that which is advised now. It names no ticket.

@@ -74,6 +74,12 @@ func (d Disk) varsFile(path string) (doc document) {
 
 func (d Disk) documents(paths []string) []document { return mapped(paths, d.document) }
 
+// file returns an overlay or a playbook with only the ids of the steps that it adds.
+func (d Disk) file(path string) File {
+	steps := mapped(d.document(path).addedSteps(), func(step writtenStep) Step { return Step{ID: step.ID} })
+	return File{Path: Absolute(path), Steps: steps}
+}
+
 // inventory returns the overlays that an inventory names, and the variables that it gives to any host.
 func (d Disk) inventory(path string) (overlays []string, vars Variables) {
 	doc := d.document(path)
