@@ -34,10 +34,7 @@ type goal struct {
 func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope advice.Scope) goal {
 	run := &history.Run{ID: rep.Run.ID, Origin: origin, Outcome: rep.Outcome, Finished: rep.Run.Started}
 	// A run may have no log, for example if the disk was full.
-	isLogged := func(r *history.Run) bool { return r.ID == run.ID && r.Origin.Invocation != nil }
-	if i := slices.IndexFunc(runs, isLogged); i >= 0 {
-		run = runs[i]
-	}
+	run = cmp.Or(findRun(runs, run.ID), run)
 	if owner := ownerOfLock(rep.Err, runs); owner != nil {
 		return Stopped{Operation: runs.Operation(owner), Halfway: true}.loggedGoal(scope)
 	}
@@ -54,8 +51,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	_, failed := failedStepIn(rep)
 	g.hookFailed = failed != nil && failed.FromOverlay
 
-	isNewRun := origin.Resumes == "" && origin.Undoes == ""
-	leavesNothing := rep.Outcome == engine.OutcomeUnchanged || rep.Outcome == engine.OutcomeReverted
+	leavesNothing := leavesNoChange(rep.Outcome)
 	isLockedOut := engine.IsLocked(rep.Err) || errors.As(rep.Err, new(*engine.AbandonedError))
 	gateRefused := failed != nil && actions.RoleOf(failed.Action) == engine.RoleGuardsHealth
 	isAtGate := rep.IsWaiting() && failed != nil && failed.Gate
@@ -83,7 +79,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		correction := display.Message("correct that step in its file, and start a new run")
 		g.finish = again(origin.Invocation, scope).After(correction)
 		g.needsFix = false
-	case isNewRun && leavesNothing && wayOut.Text != "":
+	case isNewRun(origin) && leavesNothing && wayOut.Text != "":
 		g.finish, g.needsFix = again(origin.Invocation, scope, wayOut.Set.List()...).After(wayOut.Text), false
 		g.isWayOut = wayOut.Set != ""
 	}
@@ -92,6 +88,14 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	}
 	g.finish.BreakLock = g.finish.BreakLock || origin.BreakLock && g.finish.Verb == advice.VerbRun
 	return g
+}
+
+// isNewRun reports whether a run neither resumes nor undoes another one.
+func isNewRun(origin engine.Origin) bool { return origin.Resumes == "" && origin.Undoes == "" }
+
+// leavesNoChange reports whether a run has failed before its first change, or has rolled all changes back.
+func leavesNoChange(outcome engine.Outcome) bool {
+	return outcome == engine.OutcomeUnchanged || outcome == engine.OutcomeReverted
 }
 
 // ownerOfLock returns the run of this machine that has ended and left the lock which an error is about, or nil.
@@ -103,6 +107,11 @@ func ownerOfLock(err error, runs history.Runs) *history.Run {
 	if onCluster, isLocked := errors.AsType[*engine.ClusterLockedError](err); isLocked && onCluster.Resumable {
 		id = onCluster.Lock.Run
 	}
+	return findRun(runs, id)
+}
+
+// findRun returns the run with an ID if its log says how it was started, or nil.
+func findRun(runs history.Runs, id string) *history.Run {
 	if i := slices.IndexFunc(runs, func(r *history.Run) bool { return r.ID == id && r.Origin.Invocation != nil }); i >= 0 {
 		return runs[i]
 	}
@@ -115,7 +124,7 @@ func (s Stopped) goal(scope advice.Scope) goal {
 	in := s.invocation()
 	g := goal{operation: s.Operation, finish: s.Finish(scope), needsFix: s.hasFailed()}
 	g.goesBack = g.finish.Verb == advice.VerbRollback || backsOut(in)
-	leavesNothing := !s.Halfway && (last.Outcome == engine.OutcomeUnchanged || last.Outcome == engine.OutcomeReverted)
+	leavesNothing := !s.Halfway && leavesNoChange(last.Outcome)
 	switch {
 	case s.isHeldBack():
 		if last.Origin.Undoes == "" && !last.Origin.Repair.HasCommand() {
@@ -133,7 +142,7 @@ func (s Stopped) goal(scope advice.Scope) goal {
 		g.finish.Text = display.Message("a later run has replaced the files, so the rollback cannot be finished; undo the rest by hand, then say so")
 	case g.finish.Verb == advice.VerbRollback:
 		g.finish.Text = display.Message("finish the rollback")
-		if last.Resumable() && s.editedDocument() == "" {
+		if s.canResume(last) {
 			g.instead = s.command(advice.Resume(last.ID), scope).After(display.Message("or go forward again"))
 		}
 	case leavesNothing && g.goesBack: // The masters may have recorded that decision, which no rollback erases.

@@ -51,7 +51,7 @@ func (all records) withLogged(runs history.Runs) records {
 func (c *Cluster) adviseAboutInventory(later records) {
 	remove, isStored := string(advice.Join(append([]string{"rm"}, c.memory.files...)...)), len(c.memory.files) > 0
 	switch c.memory.isTaken = slices.ContainsFunc(later, c.hasLostInventoryTo); {
-	case isStored && c.Run == nil && len(c.Hosts) == 0:
+	case isStored && c.isOnlyFailedStart():
 		c.Next = append(c.Next, display.Message("or, if there is no such cluster: %s", remove))
 	case c.memory.isGone:
 		c.Next = append(c.Next, display.Message("its inventory no longer exists, so give -i the new path"))
@@ -78,10 +78,10 @@ func (all records) lastRuns(runs history.Runs) []*history.Run {
 	last, isTaken := make([]*history.Run, len(all)), map[history.Key]bool{}
 	for _, r := range slices.Backward(runs) {
 		in := r.Origin.Invocation
-		if !countsForStatus(in) || in.Identity() == advice.CheckOnly {
+		if !countsAsRun(in) {
 			continue
 		}
-		i := slices.IndexFunc(all, func(c Cluster) bool { return c.Run != nil && c.Run.ID == r.ID })
+		i := slices.IndexFunc(all, func(c Cluster) bool { return c.hasAsLastRun(r) })
 		if i < 0 && !isTaken[history.KeyOf(in)] {
 			i = slices.IndexFunc(all, func(c Cluster) bool { return c.Keys().Has(in) })
 		}
@@ -116,9 +116,17 @@ func (all records) onlyLogged(runs history.Runs) (logged records) {
 // the name of its cluster, once no timer repeats the mistake.
 func (c Cluster) isForgotten(now time.Time) bool {
 	age := now.Sub(c.Checked)
-	isOldMistake := c.Given == "" && c.Run == nil && len(c.Hosts) == 0 && age > 35*24*time.Hour
+	isOldMistake := c.Given == "" && c.isOnlyFailedStart() && age > 35*24*time.Hour
 	wasNeverMaster := len(c.memory.files) == 0 && c.Outcome == engine.OutcomeOK && c.isNoMaster()
 	return len(c.Unfinished) == 0 && (age > forgotten || isOldMistake || wasNeverMaster)
+}
+
+// isOnlyFailedStart reports whether the record has neither a run nor a host.
+func (c Cluster) isOnlyFailedStart() bool { return c.Run == nil && len(c.Hosts) == 0 }
+
+// countsAsRun is countsForStatus without the runs of the playbook check.
+func countsAsRun(in *engine.Invocation) bool {
+	return countsForStatus(in) && in.Identity() != advice.CheckOnly
 }
 
 // countsForStatus reports whether a run says anything about the state of its cluster. Its invocation may be nil.
@@ -128,5 +136,5 @@ func countsForStatus(in *engine.Invocation) bool {
 
 // hasMissed reports whether a run has ended since the last result without recording its own.
 func (c Cluster) hasMissed(r *history.Run) bool {
-	return !r.Running && (c.Run == nil || c.Run.ID != r.ID) && !r.Started.Before(c.Checked)
+	return !r.Running && !c.hasAsLastRun(r) && !r.Started.Before(c.Checked)
 }

@@ -25,7 +25,7 @@ func (c *Cluster) addRuns(runs history.Runs, last *history.Run) {
 	if last == nil {
 		return
 	}
-	if c.Run == nil || c.Run.ID != last.ID {
+	if !c.hasAsLastRun(last) {
 		c.Run = loggedRun(last)
 	}
 	switch {
@@ -48,12 +48,21 @@ func (c *Cluster) addRuns(runs history.Runs, last *history.Run) {
 	}
 }
 
+func (c Cluster) hasAsLastRun(r *history.Run) bool { return c.Run != nil && c.Run.ID == r.ID }
+
+// isRunning reports whether a run, which may be nil, is still at work.
+func isRunning(r *history.Run) bool { return r != nil && r.Running }
+
+// hasLeftNewFiles reports whether a run that is no rollback has replaced files, and has not restored them itself.
+func hasLeftNewFiles(r *history.Run) bool {
+	return r.HasReplaced() && r.Origin.Undoes == "" && r.Outcome != engine.OutcomeReverted
+}
+
 // findRenewal returns the newest run that has renewed certificates of the cluster and was not undone, or nil.
 func (c Cluster) findRenewal(runs history.Runs) *Run {
 	unread := 50 // A site's own playbook may replace files every night, so only so many logs are read.
 	for _, r := range slices.Backward(runs) {
-		hasLeftFiles := r.HasReplaced() && r.Origin.Undoes == "" && r.Outcome != engine.OutcomeReverted
-		if !hasLeftFiles || !c.Keys().Has(r.Origin.Invocation) {
+		if !hasLeftNewFiles(r) || !c.Keys().Has(r.Origin.Invocation) {
 			continue
 		}
 		if run := loggedRun(r); run.Renewed > 0 && runs.Operation(r).UndoneBy() == nil {

@@ -27,7 +27,7 @@ const (
 func (c Cluster) Message(id string, news []string) *notify.Message {
 	m := notify.Message{APIVersion: "certbook/v1", ID: id, Time: c.Checked, Severity: "info", Cluster: c, Name: c.Name()}
 	ran := c.Run != nil && c.Run.ID == id
-	if c.Outcome != engine.OutcomeOK && !c.Waits {
+	if c.reportsFailure() {
 		m.About = append(m.About, notify.Failed)
 	}
 	if ran && c.Run.Changed && c.Outcome == engine.OutcomeOK {
@@ -51,10 +51,13 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 	return &m
 }
 
+// reportsFailure reports whether the message is about a failure. Waiting for somebody is none.
+func (c Cluster) reportsFailure() bool { return c.Outcome != engine.OutcomeOK && !c.Waits }
+
 // topics returns all that needs attention in the cluster.
 func (c Cluster) topics() []news.Topic {
 	list := news.OfFaults(c.Faults, notify.Findings)
-	if c.Outcome == engine.OutcomeOK || c.Waits { // The message about a failure has these anyway.
+	if !c.reportsFailure() { // The message about a failure has these anyway.
 		for _, u := range c.Unfinished {
 			list = append(list, news.Topic{Key: "unfinished: " + u.Run, About: notify.Findings})
 		}

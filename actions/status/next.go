@@ -66,7 +66,7 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	isOutdated := c.hasExpiredSinceCheck(now) || missesOperation || cannotResume || hasLostFile
 	var steps []advice.Advice
 	switch {
-	case last != nil && last.Running:
+	case isRunning(last):
 	case len(c.Next) > 0 && len(stored.Steps) > 0 && !isOutdated:
 		steps = withRunDir(stored.Steps, c.runDir)
 	case isOpen:
@@ -75,7 +75,7 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 		heldBack := c.heldBackGoal(runs, circumstances.Scope)
 		steps = c.choose(c.goalOfFindings(heldBack, circumstances.Scope, now), nil, circumstances.Scope)
 	}
-	if last == nil || !last.Running {
+	if !isRunning(last) {
 		steps = c.withPending(steps, runs, circumstances.Scope)
 	}
 	c.Next = sentences(steps)
@@ -133,9 +133,9 @@ func (c Cluster) goalOfFindings(heldBack goal, scope advice.Scope, now time.Time
 	check := c.command(advice.Run(advice.CheckOnly))
 	hasCommand := slices.ContainsFunc(c.attention(), func(p problem) bool { return p.Advised().HasCommand() })
 	due := slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool {
-		return !nextDue(h).IsZero() && nextDue(h).Before(now) && h.Expiry.CAs != ""
+		return hasPassed(nextDue(h), now) && h.Expiry.CAs != ""
 	})
-	hasExpired := !c.firstEnd().IsZero() && c.firstEnd().Before(now)
+	hasExpired := hasPassed(c.firstEnd(), now)
 	namesProblem := c.Error != "" || len(c.Faults)+len(c.Locks)+len(c.attention()) > 0
 	next := check.After(display.Message("check the certificates"))
 	switch {

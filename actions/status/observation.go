@@ -189,8 +189,7 @@ func originOfThreshold(in *engine.Invocation) threshold.Origin {
 func (c *Cluster) addChanges(rep *engine.Report, in *engine.Invocation) {
 	c.Run = &Run{ID: rep.Run.ID, Playbook: strings.TrimSuffix(filepath.Base(in.Playbook), ".yaml"), Ended: c.Checked, Outcome: rep.Outcome, Postponed: len(rep.Postponed()) > 0}
 	c.Warnings = report.WarningLines(rep)
-	sawTimer := func(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.Trust.Unattended }
-	c.visit.isByHand = !slices.ContainsFunc(c.Hosts, sawTimer)
+	c.visit.isByHand = !slices.ContainsFunc(c.Hosts, wasReadByTimer)
 	for _, old := range report.ReplacedIn(rep) {
 		old.Host = c.hostName(old.Host)
 		c.Replaced = append(c.Replaced, old)
@@ -218,6 +217,8 @@ func (c *Cluster) addChanges(rep *engine.Report, in *engine.Invocation) {
 		}
 	}
 }
+
+func wasReadByTimer(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.Trust.Unattended }
 
 // renewedBy counts the certificates that a step has renewed. If it was killed just before its end, a resumed run has
 // found its work done, and the log only has what it was about to do.
@@ -263,7 +264,7 @@ func (c Cluster) observationOf(h overview.HostCheck) observation {
 	seen, exists := c.memory.Observations[h.Host]
 	if !exists {
 		seen = observation{At: c.Checked, OnlyFiles: h.FilesOnly, Threshold: threshold.Site{Before: c.memory.RenewBefore}}
-		if h.Expiry != nil && h.Expiry.Trust.Unattended {
+		if wasReadByTimer(h) {
 			seen.Threshold = threshold.Site{Before: threshold.Of(h.Expiry), TimerAt: c.Checked}
 		}
 	}

@@ -75,8 +75,7 @@ func (c Cluster) withPending(steps []advice.Advice, runs history.Runs, scope adv
 	for _, work := range c.memory.Site.Pending {
 		finish := c.pendingGoal(work, runs, scope).finish
 		isSame := func(step advice.Advice) bool { return step.Command() == finish.Command() }
-		followsFromFindings := work.IsRoutine() && len(work.Widens) == 0
-		isInSteps := len(steps) > 0 && (work.Run == c.memory.Recommended.Run || followsFromFindings)
+		isInSteps := len(steps) > 0 && (work.Run == c.memory.Recommended.Run || work.FollowsFromFindings())
 		if !isInSteps && !slices.ContainsFunc(all, isSame) {
 			all = append(all, finish)
 		}

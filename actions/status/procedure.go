@@ -74,7 +74,7 @@ func (c Cluster) proceduresAfter(runs history.Runs) procedure.Record {
 	for _, r := range runs {
 		in := r.Origin.Invocation
 		isMissed := !r.Running && r.Started.After(c.memory.Site.AsOf) && c.Keys().Has(in)
-		if !isMissed || !countsForStatus(in) || in.Identity() == advice.CheckOnly {
+		if !isMissed || !countsAsRun(in) {
 			continue
 		}
 		last = r

@@ -175,11 +175,8 @@ func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advi
 		}
 	}
 	noHostAnswers := len(names) == len(c.Hosts)
-	for _, name := range c.visit.unreachable { // A check leaves out the workers that it cannot reach.
-		if !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
+	names = union(names, c.visit.unreachable...) // A check leaves out the workers that it cannot reach.
+
 	isBegun := len(g.operation.Attempts) > 0 // Otherwise the command is the one that looks for those hosts again.
 	if len(names) == 0 || noHostAnswers || !isBegun {
 		return nil

@@ -42,7 +42,7 @@ func (all records) withCheck(check Cluster, runs history.Runs, create bool) reco
 	isStored := len(others) < len(all)
 	last := append(records{known}, others...).lastRuns(runs)[0]
 	isUnknown := !isStored && (last == nil && !create || check.isNoMaster())
-	runKnowsBetter := last != nil && last.Running || !known.ByCheck && isBetween(known.Checked, check.visit.started, check.Checked)
+	runKnowsBetter := isRunning(last) || !known.ByCheck && isBetween(known.Checked, check.visit.started, check.Checked)
 	if isUnknown || runKnowsBetter || len(check.Hosts) == 0 {
 		return nil
 	}
@@ -117,8 +117,7 @@ func (c Cluster) Keys() history.Cluster {
 // was known of it. That may have had another inventory or name. seen and the runs get all of its keys.
 func (s Store) Recognize(seen *Cluster, runs history.Runs) (known Cluster) {
 	stored, _ := s.records() // 'certbook status' names the files that cannot be read.
-	isSeenRun := func(r *history.Run) bool { return seen.Run != nil && r.ID == seen.Run.ID }
-	known, _ = stored.withLogged(slices.DeleteFunc(slices.Clone(runs), isSeenRun)).take(*seen)
+	known, _ = stored.withLogged(slices.DeleteFunc(slices.Clone(runs), seen.hasAsLastRun)).take(*seen)
 	seen.visit.formerKeys = union(seen.visit.formerKeys, known.Keys()...)
 	runs.Join(seen.Keys())
 	return known

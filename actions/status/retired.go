@@ -55,12 +55,3 @@ func (c Cluster) commandToDrop(now time.Time) string {
 	}
 	return touch
 }
-
-func (c Cluster) unreachable() (masters []string) {
-	for _, h := range c.Hosts {
-		if h.Unreachable {
-			masters = append(masters, h.Host)
-		}
-	}
-	return masters
-}

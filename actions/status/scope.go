@@ -47,19 +47,21 @@ func (c *Cluster) rebuildFixes(scope advice.Scope) {
 	for i, h := range c.Hosts {
 		c.Hosts[i].Findings = slices.Clone(h.Findings)
 		for k, f := range h.Findings {
-			fix := f.Advised()
-			if f.Own.Verb == advice.VerbRun {
-				f.Own.Flags = ""
-			}
-			if fix.Verb == advice.VerbRun {
-				fix.Flags = ""
-			}
+			fix := withoutFlagsOfRun(f.Advised())
+			f.Own = withoutFlagsOfRun(f.Own)
 			if f.Warning { // The diagnosis only completes the fixes of problems.
 				fix = scope.Complete(fix)
 			}
 			c.Hosts[i].Findings[k] = f.With(fix)
 		}
 	}
+}
+
+func withoutFlagsOfRun(a advice.Advice) advice.Advice {
+	if a.Verb == advice.VerbRun {
+		a.Flags = ""
+	}
+	return a
 }
 
 // readerScope returns the scope that completes the commands in the status of the cluster and in its messages.

@@ -39,8 +39,7 @@ func lastStopped(runs history.Runs, open []history.Operation, isOfCluster func(*
 	}
 	for _, r := range slices.Backward(runs) {
 		if concerns(r) && (r.Origin.Invocation.Identity() != advice.CheckOnly || r.Origin.BreakLock) {
-			wasStopped := r.Finished.IsZero() || r.Outcome == engine.OutcomeInterrupted
-			return Stopped{Operation: runs.Operation(r)}, wasStopped && r.Resumable()
+			return Stopped{Operation: runs.Operation(r)}, wasStopped(r) && r.Resumable()
 		}
 	}
 	return Stopped{}, false
@@ -61,11 +60,14 @@ func (s Stopped) Finish(scope advice.Scope) advice.Advice {
 		return s.rollbackAgain(r, scope)
 	case s.isBackedOutSince():
 		return s.command(advice.Rollback(r.ID), scope)
-	case r.Resumable() && s.editedDocument() == "":
+	case s.canResume(r):
 		return s.command(advice.Resume(r.ID), scope)
 	}
 	return advice.Advice{}
 }
+
+// canResume reports whether 'certbook resume' would accept a run of the operation.
+func (s Stopped) canResume(r *history.Run) bool { return r.Resumable() && s.editedDocument() == "" }
 
 // leadingRun returns the last attempt, or the rollback with which somebody has begun to undo it.
 func (s Stopped) leadingRun() *history.Run {
@@ -173,7 +175,7 @@ var repairPlaybooks = []string{
 func (s Stopped) forDiagnosis(scope advice.Scope) *diagnosis.Stopped {
 	r := s.Last()
 	isRepair := r.Origin.Undoes == "" && slices.Contains(repairPlaybooks, r.Origin.Invocation.Identity())
-	isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
+	isSecondTry := !isNewRun(r.Origin)
 	startAgain := advice.Manual(s.loggedGoal(scope).finish.String()) // As a text, it keeps the flags of that run.
 	stopped := &diagnosis.Stopped{
 		Run:           r.ID,
@@ -196,10 +198,15 @@ func (s Stopped) forDiagnosis(scope advice.Scope) *diagnosis.Stopped {
 	return stopped
 }
 
+// wasStopped reports whether a run was killed or interrupted.
+func wasStopped(r *history.Run) bool {
+	return r.Finished.IsZero() || r.Outcome == engine.OutcomeInterrupted
+}
+
 // hasFailed reports whether the last attempt has ended by itself, and was not interrupted or killed.
 func (s Stopped) hasFailed() bool {
 	r := s.Last()
-	return !r.Finished.IsZero() && r.Outcome != engine.OutcomeInterrupted && !r.Waits
+	return !wasStopped(r) && !r.Waits
 }
 
 func (s Stopped) wasStoppedByGate() bool {

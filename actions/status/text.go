@@ -23,14 +23,17 @@ import (
 // the last check.
 func (c Cluster) Urgency(now time.Time) certs.Urgency {
 	urgency := c.overview().Urgency()
-	if end := c.firstEnd(); !end.IsZero() && end.Before(now) {
+	if hasPassed(c.firstEnd(), now) {
 		return certs.Urgent
 	}
-	if len(c.Next)+len(c.Locks)+len(c.Faults)+len(c.hostErrors()) > 0 || c.Outcome != engine.OutcomeOK || !c.NextDue.IsZero() && c.NextDue.Before(now) {
+	if len(c.Next)+len(c.Locks)+len(c.Faults)+len(c.hostErrors()) > 0 || c.Outcome != engine.OutcomeOK || hasPassed(c.NextDue, now) {
 		urgency = max(urgency, certs.Needed)
 	}
 	return urgency
 }
+
+// hasPassed reports whether a time is known, and is before now.
+func hasPassed(t, now time.Time) bool { return !t.IsZero() && t.Before(now) }
 
 // hostErrors says why hosts that the last run or check has left alone were not in order before, or are not known.
 // A failure has an error of its own.
@@ -68,7 +71,7 @@ func (c Cluster) knowsAllCertificates() bool {
 // not known, a distant date would reassure without a reason, so it is left out.
 func (c Cluster) firstExpiryText(l display.Language, end, now time.Time) string {
 	const soon = 30 * 24 * time.Hour
-	isAlarming := end.Before(now.Add(soon)) || !c.NextDue.IsZero() && c.NextDue.Before(now)
+	isAlarming := end.Before(now.Add(soon)) || hasPassed(c.NextDue, now)
 	isFromFirstRelease := c.FromLogs && c.Outcome == engine.OutcomeOK // Later releases store a check when a run ends.
 	switch {
 	case c.knowsAllCertificates() && len(c.overview().Unchecked()) == 0:
@@ -80,9 +83,18 @@ func (c Cluster) firstExpiryText(l display.Language, end, now time.Time) string 
 }
 
 // filesOnly returns the masters that were left out, and of which only the files were read.
-func (c Cluster) filesOnly() (names []string) {
+func (c Cluster) filesOnly() []string {
+	return c.namesOf(func(h overview.HostCheck) bool { return h.FilesOnly })
+}
+
+func (c Cluster) unreachable() []string {
+	return c.namesOf(func(h overview.HostCheck) bool { return h.Unreachable })
+}
+
+// namesOf returns the names of the hosts that match.
+func (c Cluster) namesOf(matches func(overview.HostCheck) bool) (names []string) {
 	for _, h := range c.Hosts {
-		if h.FilesOnly {
+		if matches(h) {
 			names = append(names, h.Host)
 		}
 	}

@@ -64,8 +64,7 @@ func (s Stopped) isOverwritten() bool {
 	}
 	runs, _ := dir.Runs() // 'certbook status' names logs that cannot be read.
 	hasOverwritten := func(r *history.Run) bool {
-		hasWrittenNewFiles := r.Origin.Undoes == "" && r.HasReplaced()
-		if !hasWrittenNewFiles || r.Outcome == engine.OutcomeReverted || runs.Operation(r).UndoneBy() != nil {
+		if !hasLeftNewFiles(r) || runs.Operation(r).UndoneBy() != nil {
 			return false
 		}
 		activity, _ := dir.Activity(r.ID)

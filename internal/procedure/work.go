@@ -54,6 +54,9 @@ func (w Work) Repeated(today Today) (_ Settings, gone []string) {
 // IsRoutine reports whether the work only renews or restores what a check finds due or damaged.
 func (w Work) IsRoutine() bool { return renews(w.Playbook) && len(w.Asks) == 0 }
 
+// FollowsFromFindings reports whether a plain check shows all that the work was to do.
+func (w Work) FollowsFromFindings() bool { return w.IsRoutine() && len(w.Widens) == 0 }
+
 func renews(playbook string) bool {
 	return slices.Contains([]string{"renew", "recover", "restore-ca", "classic"}, playbook)
 }

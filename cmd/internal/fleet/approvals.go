@@ -23,10 +23,14 @@ func (r *Rollout) Unapproved(m Member) bool {
 	return m.Step == Run && r.Waves[m.Wave].Approval && !m.Approved
 }
 
+func (r *Rollout) isUnapprovedIn(wave string, m Member) bool {
+	return r.Waves[m.Wave].Name == wave && r.Unapproved(m)
+}
+
 // UnapprovedIn returns the clusters of a wave whose plans wait for an approval.
 func (r *Rollout) UnapprovedIn(wave string) (list []Member) {
 	for _, m := range r.Members {
-		if r.Waves[m.Wave].Name == wave && r.Unapproved(m) {
+		if r.isUnapprovedIn(wave, m) {
 			list = append(list, m)
 		}
 	}
@@ -63,7 +67,7 @@ func (r *Rollout) Approve(wave string) (approved int) {
 // others from shown, because an approval is used once.
 func (r *Rollout) ApproveShown(wave string, shown Plans) (approved int) {
 	for i, m := range r.Members {
-		if r.Waves[m.Wave].Name != wave || !r.Unapproved(m) {
+		if !r.isUnapprovedIn(wave, m) {
 			continue
 		}
 		if plan, wasShown := shown[m.Name]; wasShown && plan == m.Plan {

@@ -51,7 +51,7 @@ func (r *Rollout) Outlook(now time.Time) (o Outlook) {
 	}
 
 	for _, m := range r.Members {
-		isDue := m.Outcome == Due && m.Step == Run && !m.Running
+		isDue := m.Outcome == Due && m.awaitsRun()
 		if isDue && m.Expires.After(now) && m.Expires.Before(waitEnds[m.Wave]) {
 			o.Starving = append(o.Starving, m.Name)
 		}
@@ -79,7 +79,7 @@ func (r *Rollout) waitsFor() (list []Member) {
 	}
 	lastDue := 0
 	for _, m := range r.Members {
-		if m.Step == Run && !m.Running {
+		if m.awaitsRun() {
 			lastDue = max(lastDue, m.Wave)
 		}
 	}

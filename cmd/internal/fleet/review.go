@@ -126,7 +126,7 @@ func (r *Rollout) addOutside(name, site string, wave int) *Member {
 
 // review corrects a member by its standing.
 func (m *Member) review(s Standing) {
-	runHasBegun := m.Running && m.Step == Run && s.LastRunTask > m.Tasks
+	runHasBegun := m.IsChanging() && s.LastRunTask > m.Tasks
 	if runHasBegun && !s.Changed && s.Earlier == nil {
 		return // The same task is given again. It waits for that run, or resumes it.
 	}

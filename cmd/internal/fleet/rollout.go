@@ -92,6 +92,12 @@ type Member struct {
 	LeftOut bool `json:"left_out,omitempty"`
 }
 
+// IsChanging reports whether the task that changes the cluster is running.
+func (m Member) IsChanging() bool { return m.Running && m.Step == Run }
+
+// awaitsRun reports whether the task that changes the cluster is next, and has not started.
+func (m Member) awaitsRun() bool { return m.Step == Run && !m.Running }
+
 // harmed reports whether the cluster has failed, and may have been damaged by a change.
 func (m Member) harmed() bool {
 	return m.Failed && (m.Changed || m.Inherited || m.LeftOut || m.Health == Unhealthy)
@@ -156,7 +162,8 @@ func (r *Rollout) Next(now time.Time) Decision {
 		q.looks.add(q.later.take())
 	}
 	halted := r.HaltedBy() >= 0
-	mayOpen := !halted && !r.Cancelled && q.unseen+q.inherited == 0
+	goesOn := !halted && !r.Cancelled
+	mayOpen := goesOn && q.unseen+q.inherited == 0
 	for mayOpen && r.Open < len(r.Waves)-1 && q.waves[r.Open].holding == 0 {
 		r.Open++
 		r.expireRechecks()
@@ -173,7 +180,7 @@ func (r *Rollout) Next(now time.Time) Decision {
 	if q.running == 0 {
 		r.expireRechecks()
 	}
-	if q.later.Len() > 0 && !halted && !r.Cancelled {
+	if q.later.Len() > 0 && goesOn {
 		d.Wake = r.Members[q.later.first()].After
 	}
 	d.Phase = r.Phase()

@@ -114,12 +114,17 @@ func (a Adviser) Repair() advice.Advice {
 // Recognize returns what was known of the cluster of the run, and all of its keys. The report may be nil. Then a
 // cluster is only recognized by its key, and not by its CAs.
 func (a Adviser) Recognize(rep *engine.Report, runs history.Runs) (known status.Cluster, keys history.Cluster) {
-	seen := status.Failed(a.Origin.Invocation, "", time.Now())
-	if rep != nil {
-		seen = status.Of(rep, a.Origin.Invocation, time.Now())
-	}
+	seen := a.seenIn(rep)
 	known = status.In(string(a.Runs)).Recognize(&seen, runs)
 	return known, slices.Concat(seen.Keys(), history.ClusterOf(a.Origin.Invocation))
+}
+
+// seenIn returns the cluster as a report shows it. If the report is nil, only the cluster's key is known.
+func (a Adviser) seenIn(rep *engine.Report) status.Cluster {
+	if rep == nil {
+		return status.Failed(a.Origin.Invocation, "", time.Now())
+	}
+	return status.Of(rep, a.Origin.Invocation, time.Now())
 }
 
 // isOfCluster returns the function that tells which of some runs belong to the cluster of a report.

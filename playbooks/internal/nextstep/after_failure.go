@@ -32,7 +32,7 @@ func (f Failure) NeedsCheck() bool {
 		return false
 	}
 	if f.Waits { // A worker has no key of the CA, and so looks like a master with an external CA.
-		hasCAs := func(h overview.HostCheck) bool { return h.Expiry == nil || h.Expiry.CAs != "" }
+		hasCAs := func(h overview.HostCheck) bool { return !isWorker(h) }
 		return !slices.ContainsFunc(overview.New(f.Report, time.Now()).Hosts, hasCAs)
 	}
 	return true

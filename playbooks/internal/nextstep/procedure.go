@@ -2,7 +2,6 @@ package nextstep
 
 import (
 	"slices"
-	"time"
 
 	"certbook/actions/status"
 	"certbook/engine"
@@ -15,11 +14,7 @@ import (
 
 // recall returns what is remembered of the commands for the cluster. mayBeMoved is that of [status.Store.Procedures].
 func (a Adviser) recall() (record procedure.Record, mayBeMoved bool) {
-	seen := status.Failed(a.Origin.Invocation, "", time.Now())
-	if rep := a.Seen(); rep != nil {
-		seen = status.Of(rep, a.Origin.Invocation, time.Now())
-	}
-	record, mayBeMoved = status.In(string(a.Runs)).Procedures(seen, a.EarlierRuns())
+	record, mayBeMoved = status.In(string(a.Runs)).Procedures(a.seenIn(a.Seen()), a.EarlierRuns())
 	if a.IsOfFleet {
 		record.Fleet = a.Origin.Invocation.SiteOverlays
 	}

@@ -43,19 +43,23 @@ func waitsForCA(rep *engine.Report) bool {
 	return rep.IsWaiting() && !slices.ContainsFunc(rep.Order, isAtGate)
 }
 
+// hasEndedEarly reports whether a run has not succeeded, or was held back.
+func hasEndedEarly(rep *engine.Report) bool {
+	return rep.Outcome != engine.OutcomeOK || len(rep.Holds()) > 0
+}
+
 // leavesWork reports whether the run may need another one of its playbook, for other hosts or for the next stage.
 func (a Adviser) leavesWork(rep *engine.Report) bool {
 	in := a.Origin.Invocation
 	needsRun := func(problem report.Note) bool { return problem.Advised().Runs(in.Identity()) }
-	hasEndedEarly := rep.Outcome != engine.OutcomeOK || len(rep.Holds()) > 0
-	return hasEndedEarly || in.Limit != "" || slices.ContainsFunc(report.Problems(rep), needsRun)
+	return hasEndedEarly(rep) || in.Limit != "" || slices.ContainsFunc(report.Problems(rep), needsRun)
 }
 
 // withWork returns the record without the pending work that a run has done, and with that which it has left. next is
 // what the run has recommended.
 func (a Adviser) withWork(record procedure.Record, rep *engine.Report, next []advice.Advice) procedure.Record {
 	in, work := a.Origin.Invocation, a.work(record, rep)
-	isDone := rep.Outcome == engine.OutcomeOK && len(rep.Holds()) == 0
+	isDone := !hasEndedEarly(rep)
 	mayBeRepeated := slices.ContainsFunc(next, func(step advice.Advice) bool { return step.Runs(work.Playbook, in.SavedPlan) })
 	leavesNothing := rep.Outcome == engine.OutcomeUnchanged || rep.Outcome == engine.OutcomeReverted
 	switch {
@@ -71,7 +75,7 @@ func (a Adviser) withWork(record procedure.Record, rep *engine.Report, next []ad
 		return record.Postponing(work, rep.Run.Plan)
 	}
 	// A timer tries again by itself, and a check shows what a refused renewal was to do.
-	wasOnlyRefused := rep.Outcome == engine.OutcomeUnchanged && work.IsRoutine() && len(work.Widens) == 0
+	wasOnlyRefused := rep.Outcome == engine.OutcomeUnchanged && work.FollowsFromFindings()
 	if leavesNothing && mayBeRepeated && !rep.Run.Plan && !wasOnlyRefused {
 		work.HasFailed = true
 		return record.Postponing(work, false)
@@ -90,7 +94,7 @@ func (a Adviser) work(record procedure.Record, rep *engine.Report) procedure.Wor
 	in := a.Origin.Invocation
 	work := procedure.Work{Playbook: in.Identity(), Name: a.Docs.Playbook.Name.Value, Limit: in.Limit, Hosts: rep.Order, Run: rep.Run.ID}
 	work.Settings = a.typedSettings(work.Playbook, in)
-	if len(rep.Holds()) > 0 || rep.Outcome != engine.OutcomeOK { // The command that repeats it must not lack anything.
+	if hasEndedEarly(rep) { // The command that repeats it must not lack anything.
 		work.Settings = a.advisedSettings(work.Playbook, record, in)
 	}
 	work.Set = advice.Redacted(work.Set)

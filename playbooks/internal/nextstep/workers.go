@@ -79,11 +79,13 @@ func (a Adviser) workersWithTimeLeft(master certs.Expiry, now time.Time) (names 
 			continue
 		}
 		for _, h := range cluster.Hosts {
-			isWorker := h.Expiry != nil && h.Expiry.CAs == "" // Only a master has a fingerprint of its CAs.
-			if isWorker && slices.ContainsFunc(h.Expiry.Certificates, hasTimeLeft) {
+			if isWorker(h) && slices.ContainsFunc(h.Expiry.Certificates, hasTimeLeft) {
 				names = append(names, h.Host)
 			}
 		}
 	}
 	return names
 }
+
+// isWorker reports whether a host was read, and lacks the fingerprint of CAs that only a master has.
+func isWorker(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.CAs == "" }

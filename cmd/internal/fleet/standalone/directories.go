@@ -90,11 +90,13 @@ func isGone(file string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
+func (c *Controller) servesSite(site string) bool { return c.Site == fleet.AllSites || c.Site == site }
+
 // Locate finds the directories of the fleet and of its clusters, and sets [fleet.Fleet.Storage]. It writes
 // nothing: what has no directory yet gets the one that Claim would give it. Call it before Limit.
 func (c *Controller) Locate() {
 	c.listed = slices.DeleteFunc(slices.Clone(c.Fleet.Clusters), func(cluster fleet.Cluster) bool {
-		return c.Site != fleet.AllSites && cluster.Site != c.Site
+		return !c.servesSite(cluster.Site)
 	})
 	c.identities = nil
 	for _, cluster := range c.listed {

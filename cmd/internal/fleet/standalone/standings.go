@@ -34,8 +34,7 @@ func (c *Controller) Concerned(playbook string) []fleet.Cluster {
 	}
 	related := c.relatedFleets()
 	isOurs := func(failure *work.Failure) bool {
-		isAtThisSite := c.Site == fleet.AllSites || c.Site == failure.Site
-		return isAtThisSite && slices.Contains(related, failure.FleetID)
+		return c.servesSite(failure.Site) && slices.Contains(related, failure.FleetID)
 	}
 	for _, other := range c.others {
 		stored := c.clusterIn(other.Cluster, other.storage)

@@ -87,12 +87,13 @@ func (c *Controller) status(command string, s *stored) *view.FleetDocument {
 		}
 		doc.Clusters = append(doc.Clusters, row)
 	}
-	if s != nil && (command == view.Run || !c.Limited) {
+	if s == nil {
+		return doc
+	}
+	if command == view.Run || !c.Limited {
 		doc.Clusters = append(doc.Clusters, c.outsideRows(s)...)
 	}
-	if s != nil {
-		doc.ShowOutlook(s.Rollout.Outlook(doc.Time))
-	}
+	doc.ShowOutlook(s.Rollout.Outlook(doc.Time))
 	return doc
 }
 

@@ -88,7 +88,7 @@ func (p *Progress) Show(r *fleet.Rollout, wake time.Time, doing func(cluster str
 	var running []string
 	for _, m := range r.Members {
 		switch seen += min(m.Tasks, 1); {
-		case m.Running && m.Step == fleet.Run && len(running) < most:
+		case m.IsChanging() && len(running) < most:
 			running = append(running, "  "+m.Name+"  "+strings.Join(strings.Fields(doing(m.Name)), " "))
 			due++
 		case m.Failed:

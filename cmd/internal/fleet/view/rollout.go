@@ -40,7 +40,7 @@ func Summary(r *fleet.Rollout, phase fleet.Phase, until time.Time, command strin
 func StateOf(r *fleet.Rollout, m fleet.Member) string {
 	mayBeDamaged := m.Changed || m.Inherited || m.Health == fleet.Unhealthy
 	switch {
-	case m.Running && m.Step == fleet.Run:
+	case m.IsChanging():
 		return Running
 	case m.Failed && m.Inherited && m.Outcome == fleet.Manual:
 		return string(fleet.Manual)
@@ -152,12 +152,8 @@ func (d *FleetDocument) unproven() (list []string) {
 	if d.phase() != fleet.Halted {
 		return nil
 	}
-	halting := map[string]bool{}
-	for _, name := range d.Rollout.Unproven {
-		halting[name] = true
-	}
 	for _, c := range d.Clusters {
-		if halting[c.Name] && (c.level() == broken || c.Reason == LeftOutReason()) {
+		if slices.Contains(d.Rollout.Unproven, c.Name) && (c.level() == broken || c.Reason == LeftOutReason()) {
 			list = append(list, c.Name)
 		}
 	}

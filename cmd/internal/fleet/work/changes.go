@@ -32,8 +32,11 @@ func (ch change) unproven() bool {
 	case ch.open != nil:
 		return true
 	}
-	return ch.Proof.missing() && (len(ch.inPlace) > 0 || ch.logLost)
+	return ch.Proof.missing() && ch.mayBeInPlace()
 }
+
+// mayBeInPlace reports whether the cluster still has the change, or has lost the log that would tell.
+func (ch change) mayBeInPlace() bool { return len(ch.inPlace) > 0 || ch.logLost }
 
 // hasFailed reports whether the change has made the cluster unhealthy, and nobody has dismissed that. It stays true
 // after the change was rolled back, or taken out by hand.
@@ -43,7 +46,7 @@ func (ch change) hasFailed() bool {
 
 // dismissedInPlace reports whether a person has decided to go on without the proof of a change that the cluster still has.
 func (ch change) dismissedInPlace() bool {
-	return ch.Proof == proofDismissed && (len(ch.inPlace) > 0 || ch.logLost)
+	return ch.Proof == proofDismissed && ch.mayBeInPlace()
 }
 
 // soakEnds returns the time from which a health check proves something about the change.

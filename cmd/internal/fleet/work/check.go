@@ -81,7 +81,7 @@ func judge(found overview.Overview) fleet.Report {
 
 // unlessOpen returns the report, or that about a run which has left changes halfway.
 func (c Cluster) unlessOpen(out fleet.Report) fleet.Report {
-	if left := c.unfinished(); left != nil && left.open && out.Outcome != fleet.Urgent {
+	if left := c.unfinished(); left.isOpen() && out.Outcome != fleet.Urgent {
 		manual := c.manual(left)
 		manual.Expires, manual.Due = out.Expires, out.Due
 		return manual

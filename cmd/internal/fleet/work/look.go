@@ -35,7 +35,7 @@ func (c Cluster) Look(ctx context.Context, playbook string) fleet.Report {
 }
 
 func (c Cluster) plan(ctx context.Context, playbook string) fleet.Report {
-	if left := c.unfinished(); left != nil && left.open {
+	if left := c.unfinished(); left.isOpen() {
 		if !c.resumes(left, playbook) {
 			return c.manual(left)
 		}

@@ -37,7 +37,7 @@ func (c Cluster) run(ctx context.Context, t fleet.Task) fleet.Report {
 		return failure(err)
 	}
 	out := c.change(ctx, rec)
-	if left := c.unfinished(); left != nil && left.open { // whatever else has happened, the hosts are not as they were
+	if left := c.unfinished(); left.isOpen() { // whatever else has happened, the hosts are not as they were
 		manual := c.manual(left)
 		out.Run, out.Reason, out.Next = manual.Run, cmp.Or(out.Reason, manual.Reason), manual.Next
 		if out.Outcome != fleet.Interrupted {
@@ -139,6 +139,9 @@ type leftover struct {
 func openOperations(all history.Runs) []history.Operation {
 	return slices.DeleteFunc(all.Open(), func(op history.Operation) bool { return op.Last().Waits })
 }
+
+// isOpen is false for nil, which stands for a cluster without an unfinished operation.
+func (l *leftover) isOpen() bool { return l != nil && l.open }
 
 // unfinished returns the operation that stands in the way of a new run, or nil.
 func (c Cluster) unfinished() *leftover {
