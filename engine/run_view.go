@@ -155,6 +155,13 @@ func (s *stepRun) isSurelyFollowedBy(later *stepRun) bool {
 	return isOtherStepOfPlay && runsWithIt && later.step.Off == "" && !later.step.Warns
 }
 
+func (v stepView) ActionNamed(name string) Action {
+	if spec, exists := v.s.plan.registry[name]; exists {
+		return spec.New(Workspace{})
+	}
+	return nil
+}
+
 func (v stepView) MayFollow(ctx context.Context, like Action, outputs any) (actions []Action, complete bool) {
 	s := v.s.source()
 	f := s.newForesight(s.laterSteps())

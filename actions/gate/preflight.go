@@ -26,7 +26,6 @@ import (
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/actions/node"
-	"certbook/actions/renew"
 	"certbook/engine"
 	"certbook/engine/language"
 	"certbook/internal/contract"
@@ -212,7 +211,11 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 
 // staysUnchanged reports whether a later step of find-work is going to find nothing to do on the host.
 func staysUnchanged(ctx context.Context, p engine.Probe) bool {
-	steps, _ := inrun.Of(p).MayFollow(ctx, renew.FindWorkSpec().New(engine.Workspace{}), Readiness{})
+	findWork := inrun.Of(p).ActionNamed("find-work")
+	if findWork == nil {
+		return false
+	}
+	steps, _ := inrun.Of(p).MayFollow(ctx, findWork, Readiness{})
 	if len(steps) == 0 {
 		return false
 	}

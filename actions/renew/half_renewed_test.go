@@ -1,4 +1,4 @@
-package renew_test
+package renew
 
 import (
 	"testing"
@@ -6,7 +6,6 @@ import (
 
 	"certbook/actions/gate"
 	"certbook/actions/node/nodetest"
-	"certbook/actions/renew"
 	"certbook/engine"
 	"certbook/schema"
 
@@ -25,7 +24,7 @@ func TestHalfRenewed(t *testing.T) {
 	res, err := preflight.Check(t.Context(), n)
 	require.NoError(t, err)
 	require.Equal(t, []string{"apiserver"}, res.Outputs.(gate.Readiness).HalfRenewed)
-	res, err = (&renew.RenewCerts{}).Check(t.Context(), n)
+	res, err = (&RenewCerts{}).Check(t.Context(), n)
 	require.NoError(t, err)
 	require.Len(t, res.Changes, 1)
 	require.Equal(t, "apiserver does not match its private key", res.Changes[0].Subject+" "+res.Changes[0].From)

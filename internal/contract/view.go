@@ -68,6 +68,9 @@ type View[Probe, Action, Change any] interface {
 	// arguments are known. An action may then refuse to begin what one of these could not complete.
 	SureToFollow() []Action
 
+	// ActionNamed returns an action without arguments, as MayFollow needs it, or nil if there is none of that name.
+	ActionNamed(name string) Action
+
 	// MayFollow returns the actions of the later steps that may run on the host, and have the same type as like. Their
 	// conditions and arguments see outputs as those of the present step. complete is false if the arguments of such a
 	// step are not known yet.
@@ -141,6 +144,9 @@ func (Outside[_, _, _]) ChecksStartOf(string) bool { return false }
 
 // SureToFollow implements [View].
 func (Outside[_, Action, _]) SureToFollow() []Action { return nil }
+
+// ActionNamed implements [View].
+func (Outside[_, Action, _]) ActionNamed(string) (none Action) { return none }
 
 // MayFollow implements [View].
 func (Outside[_, Action, _]) MayFollow(context.Context, Action, any) ([]Action, bool) {

@@ -119,7 +119,7 @@ func table() []row {
 		{
 			"A check has passed.",
 			"It runs again, and stops the run if it fails now. " +
-				"Later steps that read its result get that of the earlier attempt, so they decide as they did then.",
+				"Later steps still see the result from the earlier attempt, so they make the same decisions as before.",
 			[]example{{"a check", halfway(step("it", check, ended(resume.OK, 10))), nil, resume.Recheck}},
 		},
 		{"A change has failed, was killed or was rolled back.", "It looks at the host, and does what is left.", []example{
@@ -163,7 +163,7 @@ func table() []row {
 		},
 		{
 			"A `harmless` command was killed, or `finally` has run after it.",
-			"It runs again, because `finally` may have taken it back. For example, a node that was uncordoned is drained again.",
+			"It runs again, because `finally` may have undone it. For example, a node that was uncordoned is drained again.",
 			[]example{
 				{"cut off", thenMore(step("it", command, harmlessCutOff)), nil, resume.Rerun},
 				{"finally has run", halfway(step("it", command, ranHarmlessly(10))), cleanUp(), resume.Rerun},
