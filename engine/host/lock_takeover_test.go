@@ -23,13 +23,13 @@ func holderOf(run string) engine.Holder {
 
 func agree(engine.Lock) error { return nil }
 
-// lockedBy returns a machine and the lock of a run on it.
-func lockedBy(ctx context.Context, t *testing.T, run string) (*Host, *lockSession) {
+// lockedBy returns a machine and the lock of the run r1 on it.
+func lockedBy(ctx context.Context, t *testing.T) (*Host, *lockSession) {
 	t.Parallel()
 	h, err := Local(ctx, LocalOptions{Root: t.TempDir()})
 	require.NoError(t, err)
 	t.Cleanup(func() { h.Close() })
-	return h, takenBy(t, h, run)
+	return h, takenBy(t, h, "r1")
 }
 
 func takenBy(t *testing.T, h *Host, run string) *lockSession {
@@ -68,7 +68,7 @@ func TestMissingHeartbeatsEndNoCommand(t *testing.T) {
 }
 
 func TestARefusedTakeoverEndsNoCommand(t *testing.T) {
-	h, first := lockedBy(t.Context(), t, "r1")
+	h, first := lockedBy(t.Context(), t)
 	process, wasEnded := markedProcess(t)
 	defer listLocalCommand(first.commandList, t.Name(), process)()
 	first.stop()
@@ -78,7 +78,7 @@ func TestARefusedTakeoverEndsNoCommand(t *testing.T) {
 }
 
 func TestTheDaemonOfASuspendedRunStays(t *testing.T) {
-	h, first := lockedBy(t.Context(), t, "r1")
+	h, first := lockedBy(t.Context(), t)
 	_, wasEnded := markedProcess(t)
 	const hasExited = "999999999/1"
 	defer listLocalCommand(first.commandList, t.Name(), hasExited)()
@@ -88,7 +88,7 @@ func TestTheDaemonOfASuspendedRunStays(t *testing.T) {
 }
 
 func TestALockIsGivenBackWithItsExitCodes(t *testing.T) {
-	h, first := lockedBy(t.Context(), t, "r1")
+	h, first := lockedBy(t.Context(), t)
 	h.direct = false // Only the wrapper keeps exit codes.
 	for id, script := range map[string]string{"good": "true", "bad": "exit 7", "killed": "kill $$", "cut": `echo cut cut >>"$0"; exit 1`} {
 		_, _ = h.Exec(contract.WithOnce(t.Context(), contract.Once{ID: id}), engine.Command{Argv: []string{"sh", "-c", script, first.commandList}})
@@ -123,7 +123,7 @@ type controllerOfR1 struct{ dialing.Controller }
 func (controllerOfR1) IsRunning(run string) bool { return run == "r1" }
 
 func TestARunOfThisControllerIsNotCalledDead(t *testing.T) {
-	h, first := lockedBy(dialing.From(t.Context(), controllerOfR1{}), t, "r1")
+	h, first := lockedBy(dialing.From(t.Context(), controllerOfR1{}), t)
 	first.stop()
 	_, err := h.Lock(t.Context(), holderOf("r2"), agree)
 	require.ErrorAs(t, err, new(*engine.LockedError))

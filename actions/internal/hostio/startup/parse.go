@@ -25,8 +25,8 @@ func readRecords(output []byte) records {
 
 func (r records) text(kind, name string) string { return r[[2]string{kind, name}] }
 
-func (r records) has(kind, name string) bool {
-	_, ok := r[[2]string{kind, name}]
+func (r records) isMissing(name string) bool {
+	_, ok := r[[2]string{"missing", name}]
 	return ok
 }
 
@@ -46,7 +46,7 @@ func parse(output []byte, layout kube.Layout) Facts {
 		}
 	}
 	for _, name := range staticComponents(layout) {
-		if !r.has("missing", name) {
+		if !r.isMissing(name) {
 			continue
 		}
 		facts.Missing = append(facts.Missing, name)

@@ -73,5 +73,5 @@ func (w *Watch) countMembersOutOfReach(ctx context.Context) (running, members in
 func runsEtcd(ctx context.Context, p engine.Probe) bool {
 	out, err := p.Query(ctx, engine.Script("look for the process of etcd", readScript, "/var/log/pods", "", kube.Etcd))
 	found := readRecords(out.Stdout)
-	return err == nil && len(found) > 0 && !found.has("missing", kube.Etcd)
+	return err == nil && len(found) > 0 && !found.isMissing(kube.Etcd)
 }

@@ -41,6 +41,6 @@ func TestScript(t *testing.T) {
 	r := readRecords(out)
 	require.Equal(t, []string{badFlag}, logLines(r.text("log", "first")))
 	require.Equal(t, []string{`Error: "x"`}, logLines(r.text("log", "second")))
-	require.True(t, r.has("missing", "first"))
-	require.False(t, r.has("missing", "sh"), "the script's own shell is running")
+	require.True(t, r.isMissing("first"))
+	require.False(t, r.isMissing("sh"), "the script's own shell is running")
 }
