@@ -145,6 +145,9 @@ func TestRunFinished(t *testing.T) {
 		u.want(0, u.now, "rollback --yes "+id)
 		require.Equal(u, before, u.files("m1", "m2"))
 
+		if strings.Contains(log, `"based_on"`) { // Such a release adds this line when it prints a playbook.
+			u.write("copies/renew.yaml", read(u, u.dir, "copies/renew.yaml")+"based_on: renew\n")
+		}
 		again := u.want(0, u.now, "run copies/renew.yaml"+flags).stdout
 		u.requireRenewed(u.path("box/m2/etc/kubernetes/pki"))
 		u.keeps("the JSON of a run", u.fields(report), u.fields(again))

@@ -124,7 +124,8 @@ func TestReconnectRepeatsAfterTheFirstCopyHasEnded(t *testing.T) {
 				f.write("open", "")
 				require.Zero(t, run.Ends(t))
 				require.Len(t, f.read("ends"), 1)
-				require.Regexp(t, `(?s)the connection to m1 was lost.* for up to 60s.*m1 is back`, run.Errors.String())
+				require.Regexp(t, `(?s)the connection to m1 was lost.*m1 is back`, run.Errors.String())
+				require.Contains(t, run.Errors.String(), "for up to 60s") // The second host only gets the rest of that time.
 				require.NotContains(t, run.Errors.String(), "lock lost")
 			})
 		}
