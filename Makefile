@@ -156,7 +156,7 @@ schemas: build ## regenerate the JSON Schemas, and the pages that list commands,
 	CERTBOOK_UPDATE=1 go test -count=1 -run 'TestActionsPage|TestCommandsPage|TestLanguagePage|TestVariablesPage|TestFindingsPage' ./lab/rules ./cmd/internal/cli
 	CERTBOOK_UPDATE=1 go test -C $(FLEET) -count=1 -run TestCommandsPage .
 
-mutants: ## make random small errors in the source, and report which of them the tests of the same package miss
+mutants: ## make random small errors in the source, and report which of them the quick tests of the same package miss
 	@sh lab/mutants.sh
 
 dist: ## build the files of a release into dist: programs, packages, checksums; PLATFORMS=linux/amd64 for only some

@@ -1,6 +1,6 @@
 #!/bin/sh
 # make mutants: make small errors in the last commit, one at a time, and report which of
-# them the tests in the same package miss. To try every error takes days, so this tries
+# them the quick tests in the same package miss. To try every error takes days, so this tries
 # those in SHARE percent of the lines (4), chosen at random by SEED (1). PKG selects files
 # with a regular expression, as PKG='^actions/kube/'.
 set -eu
@@ -15,7 +15,7 @@ git config user.name mutants
 git config user.email mutants@localhost
 git config diff.context 0
 
-files=$(git ls-files '*.go' | grep -Ev '_test\.go$|test/|^(cmd|lab|playbooks)/' | grep -E -- "${PKG:-.}")
+files=$(git ls-files '*.go' | grep -Ev '_test\.go$|test/|^(cmd|lab)/' | grep -E -- "${PKG:-.}")
 packages=$(echo "$files" | sed 's|\(.*\)/.*|./\1|' | sort -u)
 
 # The time limit for an error is a multiple of the first run of the tests. A new comment
@@ -40,6 +40,6 @@ git commit -qm 'Bring the sample back'
 
 install -m 755 lab/mutants-go.sh "$dir/bin/go"
 real_go=$(command -v go)
-export GOFLAGS='-tags=full -trimpath -buildvcs=false -vet=off -ldflags=-w -parallel=8'
+export CGO_ENABLED=0 GOFLAGS='-trimpath -buildvcs=false -vet=off -ldflags=-w -parallel=8'
 REAL_GO=$real_go PACKAGES=$packages PATH=$dir/bin:$PATH gremlins unleash --diff "$sample" \
 	--invert-logical --invert-loopctrl --output-statuses lktv --timeout-coefficient 4 --workers "${WORKERS:-2}" .
