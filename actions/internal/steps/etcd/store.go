@@ -62,7 +62,8 @@ func Leaves(ctx context.Context, p engine.Probe, layout kube.Layout) (leaves []k
 
 // load returns the store with the content of the directory. By default, its only issuer is the CA that signs.
 func (s store) load(ctx context.Context, p engine.Probe) (store, error) {
-	if s.dir = s.layout.EtcdDir(); s.dir == "" {
+	s.dir = s.layout.EtcdDir()
+	if s.dir == "" {
 		return s, errOtherLayout()
 	}
 	list, err := p.ReadFiles(ctx, path.Join(string(s.dir), "*.pem"))
@@ -72,7 +73,8 @@ func (s store) load(ctx context.Context, p engine.Probe) (store, error) {
 	files := map[string]engine.File{}
 	var keyFiles []string
 	for _, f := range list {
-		if files[f.Path] = f; strings.HasSuffix(f.Path, "-key.pem") {
+		files[f.Path] = f
+		if strings.HasSuffix(f.Path, "-key.pem") {
 			keyFiles = append(keyFiles, f.Path)
 		}
 	}
@@ -80,20 +82,28 @@ func (s store) load(ctx context.Context, p engine.Probe) (store, error) {
 	if err != nil {
 		return s, err
 	}
-	if s.ca, err = s.read(files, s.dir.CA()); err != nil {
+
+	caFile := s.dir.CA()
+	s.ca, err = s.read(files, caFile)
+	if err != nil {
 		return s, err
 	}
-	s.ca.Kind, s.signs = kube.KindCA, certificate.HasKeyOf(keys[s.dir.KeyOf(s.dir.CA())], s.ca.Leaf())
+	s.ca.Kind = kube.KindCA
+	s.signs = certificate.HasKeyOf(keys[s.dir.KeyOf(caFile)], s.ca.Leaf())
 	if s.issuers == nil {
 		s.issuers = s.ca.Chain[:1]
 	}
+
+	// The pairs that this host uses come first, so that add does not take them for unused ones.
 	for _, pair := range s.layout.EtcdPairs() {
 		if err := s.add(files, keys, pair.Cert, true); err != nil {
 			return s, err
 		}
 	}
 	for _, f := range list {
-		if _, paired := files[s.dir.KeyOf(f.Path)]; paired && s.dir.Has(f.Path) && f.Path != s.dir.CA() {
+		_, hasKeyFile := files[s.dir.KeyOf(f.Path)]
+		isLeafPair := hasKeyFile && s.dir.Has(f.Path) && f.Path != caFile
+		if isLeafPair {
 			if err := s.add(files, keys, f.Path, false); err != nil {
 				return s, err
 			}
@@ -106,7 +116,7 @@ func errOtherLayout() error {
 	return display.Errorf("neither etcd.service nor kube-apiserver uses ca.pem with member-HOST.pem or node-HOST.pem here, as with Kubespray and KubeKey up to 3; for an etcd of kubeadm, use the playbook renew or external-etcd")
 }
 
-// read parses a certificate.
+// read parses a certificate. The paths in the result are those that the links lead to.
 func (s store) read(files map[string]engine.File, file string) (kube.Found, error) {
 	f, exists := files[file]
 	chain, err := certificate.ParseChain(f.Data)
@@ -119,41 +129,54 @@ func (s store) read(files map[string]engine.File, file string) (kube.Found, erro
 	if f.Err != "" {
 		return kube.Found{}, display.Errorf("%s cannot be read: %s; copy it and its key from another member of etcd or from a backup, or remove both if nothing uses them", file, f.Err)
 	}
-	at, key := cmp.Or(f.Target, file), s.dir.KeyOf(file)
-	return kube.Found{Chain: chain, Pending: f.Pending, Cert: kube.Cert{Name: path.Base(at), Path: at, KeyPath: cmp.Or(files[key].Target, key), Kind: kube.KindPKI}}, nil
+	keyFile := s.dir.KeyOf(file)
+	certPath := cmp.Or(f.Target, file)
+	keyPath := cmp.Or(files[keyFile].Target, keyFile)
+	cert := kube.Cert{Name: path.Base(certPath), Path: certPath, KeyPath: keyPath, Kind: kube.KindPKI}
+	return kube.Found{Cert: cert, Chain: chain, Pending: f.Pending}, nil
 }
 
-// add adds a leaf, unless it is there under another name.
+// add adds a leaf, unless it is there under another name. A pair that must not be renewed is an error if this host
+// uses it, and otherwise a warning.
 func (s *store) add(files map[string]engine.File, keys map[string][]byte, file string, used bool) error {
 	f, err := s.read(files, file)
 	if err != nil || slices.ContainsFunc(s.leaves, func(l leaf) bool { return l.Path == f.Path }) {
 		return err
 	}
 	if handshake.LacksKey(keys[s.dir.KeyOf(file)], f.Leaf()) {
-		f.Fault, f.Reason = kube.OtherKey, display.Message("its private key is missing or does not match")
+		f.Fault = kube.OtherKey
+		f.Reason = display.Message("its private key is missing or does not match")
 	}
-	_, unknown := signer.Algorithm(f.Leaf().RawSubjectPublicKeyInfo)
-	problem, dir := "", path.Dir(s.ca.Path)
-	switch {
-	case path.Dir(f.Path) != dir || path.Dir(f.KeyPath) != dir || f.KeyPath != s.dir.KeyOf(f.Path): // the directory may belong to the user etcd
-		problem = display.Message("%s or its key is a link to something else than a pair in %s", file, dir)
-	case certificate.IsAuthority(f.Leaf()) || !kube.Leads(f.Chain[:1], s.issuers):
-		problem = display.Message("%s is not signed by the CA in %s", file, s.ca.Path)
-	case unknown != nil:
-		problem = file + " " + unknown.Error()
-	case !used && !s.signs && !f.Sound():
-		// Anybody can get the certificate of another host. That alone must not get this one a key for it.
-		problem = display.Message("%s has no matching key on this host, which does not use it", file)
-	}
+	problem := s.whyLeftAlone(f, file, used)
 	switch {
 	case problem == "":
-		s.leaves = append(s.leaves, leaf{f, used})
+		s.leaves = append(s.leaves, leaf{Found: f, used: used})
 	case used:
 		return display.Errorf("%s; have its issuer renew it", problem)
 	case len(s.warnings) < node.MaxNamed:
 		s.warnings = append(s.warnings, display.Message("%s, and is not renewed", problem))
 	}
 	return nil
+}
+
+// whyLeftAlone returns why the pair f, which was read from file, must not be renewed, or "".
+func (s store) whyLeftAlone(f kube.Found, file string, used bool) string {
+	// The directory may belong to the user etcd, who must not be able to direct a write elsewhere with a link.
+	dir := path.Dir(s.ca.Path)
+	isPairInDir := path.Dir(f.Path) == dir && path.Dir(f.KeyPath) == dir && f.KeyPath == s.dir.KeyOf(f.Path)
+	_, unknownAlgorithm := signer.Algorithm(f.Leaf().RawSubjectPublicKeyInfo)
+	switch {
+	case !isPairInDir:
+		return display.Message("%s or its key is a link to something else than a pair in %s", file, dir)
+	case certificate.IsAuthority(f.Leaf()) || !kube.Leads(f.Chain[:1], s.issuers):
+		return display.Message("%s is not signed by the CA in %s", file, s.ca.Path)
+	case unknownAlgorithm != nil:
+		return file + " " + unknownAlgorithm.Error()
+	case !used && !s.signs && !f.Sound():
+		// Anybody can get the certificate of another host. That alone must not get this one a key for it.
+		return display.Message("%s has no matching key on this host, which does not use it", file)
+	}
+	return ""
 }
 
 // why returns the reason for renewing a leaf, or "".
@@ -177,8 +200,10 @@ func (s store) member() bool { return s.layout.Etcd.Unit.Component != "" }
 func (s store) ofPlugins(ctx context.Context, p engine.Probe, before time.Duration) (list []engine.Finding, err error) {
 	files, err := p.ReadFiles(ctx, "/etc/calico/certs/cert.crt", "/etc/cilium/certs/cert.crt")
 	for _, file := range files {
-		chain, _ := certificate.ParseChain(file.Data) // without one, it is no copy
-		if f := (kube.Found{Chain: chain}); kube.Leads(chain, []*x509.Certificate{s.ca.Leaf()}) && f.State(s.now, before) != kube.OK {
+		chain, _ := certificate.ParseChain(file.Data) // A file without a certificate is no copy.
+		f := kube.Found{Chain: chain}
+		isOfEtcdCA := kube.Leads(chain, []*x509.Certificate{s.ca.Leaf()})
+		if isOfEtcdCA && f.State(s.now, before) != kube.OK {
 			list = append(list, engine.Finding{
 				What: display.Message("the network plug-in's client certificate for etcd, %s, %s", file.Path, f.Expiry()),
 				Cure: display.Message("after this run, Kubespray's cluster.yml hands the new one to all nodes"),
