@@ -14,25 +14,45 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
+// Templates multiply: if each of ten variables names the next one ten times, the first has a billion copies of the
+// last. So evaluating them is charged to the budget of the whole inventory, which is maxCost; see [reader.spend].
+// The unit is about the work of reading one line. The prices are estimates, which only have to grow with the work.
+const (
+	valueCost = 1  // Each value that is looked at costs this, besides its size.
+	termCost  = 10 // Each term costs this, because regular expressions have to find it.
+
+	bytesPerCost    = 100 // So many bytes cost one unit: in the source of a value, and in what a variable expands to.
+	childrenPerCost = 4   // So many keys and values of a mapping, or items of a list, cost one unit.
+)
+
+// maxReferenceDepth limits a chain of variables of which each names the next. A longer chain is taken for a cycle.
+const maxReferenceDepth = 20
+
 var (
 	errTemplate  = errors.New("is a template that Certbook does not support")
 	errExpensive = errors.New("is too expensive to evaluate")
 	errNotSet    = errors.New("is not set")
 )
 
-// The part of Jinja that is understood: a term, followed by any number of defaults.
+// Certbook understands one part of Jinja: a term, followed by any number of defaults, as in
+// {{ ssh_user | default('root', true) }}. jinjaTerm captures a term: a lookup of HOME or USER in the environment,
+// a word such as a variable or a number, or a quoted text without backslashes.
 const jinjaTerm = `(lookup\(\s*['"](?:ansible\.builtin\.)?env['"]\s*,\s*['"](?:HOME|USER)['"]\s*\)|\w+|'[^'\\]*'|"[^"\\]*")`
 
 var (
-	placeholder  = lazy.Regexp(`\{\{.*?\}\}`)
-	firstTerm    = lazy.Regexp(`^\s*` + jinjaTerm + `\s*`)
+	placeholder = lazy.Regexp(`\{\{.*?\}\}`)
+	firstTerm   = lazy.Regexp(`^\s*` + jinjaTerm + `\s*`)
+
+	// defaultValue captures the arguments of a default filter: the term, and the "true" that may follow it.
 	defaultValue = lazy.Regexp(`^\|\s*(?:default|d)\(\s*` + jinjaTerm + `?\s*(,\s*[Tt]rue\s*)?\)\s*`)
 )
 
-// value returns the text of a variable, with its templates evaluated.
+// value returns the text of a variable, with its templates evaluated. depth is the number of variables
+// that have led to this one.
 func (s *settings) value(v schema.Value, depth int) (string, error) {
 	n := v.Node
-	if !s.spend(1 + len(n.Value)/100 + len(n.Content)/4) {
+	cost := valueCost + len(n.Value)/bytesPerCost + len(n.Content)/childrenPerCost
+	if !s.spend(cost) {
 		return "", errExpensive
 	}
 	sealed := n.Tag == "!vault" || get(v, "__ansible_vault").Node != nil
@@ -46,7 +66,7 @@ func (s *settings) value(v schema.Value, depth int) (string, error) {
 		return "", errors.New("is not text")
 	case n.Tag == "!unsafe":
 		return n.Value, nil
-	case depth > 20:
+	case depth > maxReferenceDepth:
 		return "", errors.New("refers to itself")
 	}
 	var failed error
@@ -64,17 +84,24 @@ func (s *settings) value(v schema.Value, depth int) (string, error) {
 
 // expression evaluates what stands between {{ and }} in a document.
 func (s *settings) expression(rest string, in *schema.Source, depth int) (string, error) {
-	m := firstTerm().FindStringSubmatch(rest)
-	if m == nil {
+	first := firstTerm().FindStringSubmatch(rest)
+	if first == nil {
 		return "", errTemplate
 	}
-	value, err := s.term(m[1], in, depth)
-	for rest = rest[len(m[0]):]; rest != ""; rest = rest[len(m[0]):] {
-		if m = defaultValue().FindStringSubmatch(rest); m == nil {
+	value, err := s.term(first[1], in, depth)
+	rest = rest[len(first[0]):]
+	for rest != "" {
+		filter := defaultValue().FindStringSubmatch(rest)
+		if filter == nil {
 			return "", errTemplate
 		}
-		if errors.Is(err, errNotSet) || err == nil && m[2] != "" && slices.Contains([]string{"", "0", "False"}, value) {
-			value, err = s.term(m[1], in, depth)
+		rest = rest[len(filter[0]):]
+
+		fallback := filter[1]
+		replacesFalse := filter[2] != "" // default(x, true) also replaces a value that is set, but false.
+		isFalse := err == nil && slices.Contains([]string{"", "0", "False"}, value)
+		if errors.Is(err, errNotSet) || replacesFalse && isFalse {
+			value, err = s.term(fallback, in, depth)
 		}
 	}
 	return value, err
@@ -83,18 +110,20 @@ func (s *settings) expression(rest string, in *schema.Source, depth int) (string
 // term evaluates a literal or a variable. Of the environment it reads only HOME and USER: the rest
 // may be secret from whoever writes the inventory.
 func (s *settings) term(name string, in *schema.Source, depth int) (string, error) {
+	if !s.spend(termCost) {
+		return "", errExpensive
+	}
 	other, defined := s.vars[name]
 	if !defined {
 		other, defined = s.inherited[name]
 	}
-	switch known := s.magic(name); {
-	case !s.spend(10):
-		return "", errExpensive
+	known := s.magic(name)
+	switch {
 	case name == "" || name == "omit":
 		return "", nil
 	case name[0] == '\'' || name[0] == '"':
 		return name[1 : len(name)-1], nil
-	case name[0] <= '9' || strings.EqualFold(name, "true") || strings.EqualFold(name, "false"):
+	case name[0] <= '9' || strings.EqualFold(name, "true") || strings.EqualFold(name, "false"): // It is a number or a boolean.
 		return name, nil
 	case strings.HasPrefix(name, "lookup(") && strings.Contains(name, "HOME"):
 		return os.Getenv("HOME"), nil
@@ -115,7 +144,7 @@ func (s *settings) term(name string, in *schema.Source, depth int) (string, erro
 	if err != nil {
 		return "", fmt.Errorf("uses %s, which %w", name, err)
 	}
-	if !s.spend(len(value) / 100) {
+	if !s.spend(len(value) / bytesPerCost) { // Each use of a variable copies its text.
 		return "", errExpensive
 	}
 	return value, nil
