@@ -52,41 +52,77 @@ type Driver struct {
 
 	pending   int             // tasks and questions that have no answer yet
 	asking    map[string]bool // the sites that have a question
-	askingAll bool
+	askingAll bool            // all sites were asked at once, and the driver has not been idle since
 }
+
+// driverState says what a [Driver] does in one turn of its loop.
+type driverState int
+
+const (
+	readyToDecide driverState = iota // It lets the rollout decide, and starts the tasks.
+	readyToAskAll                    // It asks all sites for their standings, which the next decision needs.
+	onHold                           // It starts nothing, and waits for something to happen.
+	drained                          // It returns, because the program is draining and nothing is pending.
+)
 
 // Drive goes on until the rollout has ended, or the program has drained or left it.
 func (d *Driver) Drive() error {
-	r, p := d.Rollout, d.Program
 	d.asking = map[string]bool{}
 	for {
-		if p.Cancelled() {
-			r.Cancel()
+		if d.Program.Cancelled() {
+			d.Rollout.Cancel()
 		}
-		idle := d.pending == 0
-		d.askingAll = d.askingAll && !idle
-		draining := p.Draining() && !r.Cancelled
-		var next Decision
+		var next Decision // It stays empty in a turn without a decision.
 		var err error
-		switch {
-		case draining && idle:
+		switch d.beginTurn() {
+		case drained:
 			return nil
-		case d.askingAll, r.ReviewAll && !idle: // The answers and the running tasks come first.
-		case r.ReviewAll:
-			if err = d.askAll(); err == nil && d.pending == 0 {
+		case readyToAskAll:
+			err = d.askAll()
+			if err == nil && d.idle() { // The answers have come at once, so there is nothing to wait for.
 				continue
 			}
-		case !draining && !r.budgetInDoubt():
+		case readyToDecide:
 			next, err = d.decide()
+		case onHold: // It only waits.
 		}
 		if err != nil || next.Ended() {
 			return err
 		}
-		if leave, err := p.Wait(next); leave || err != nil {
+		leave, err := d.Program.Wait(next)
+		if leave || err != nil {
 			return err
 		}
 	}
 }
+
+// beginTurn returns the state for this turn: the first one that applies. It calls [Program.Draining] exactly once.
+func (d *Driver) beginTurn() driverState {
+	r := d.Rollout
+	idle := d.idle()
+	if idle {
+		d.askingAll = false // No answer is missing.
+	}
+	draining := d.Program.Draining() && !r.Cancelled // A cancelled rollout is driven to its end.
+	switch {
+	case draining && idle:
+		return drained
+	case d.askingAll: // The answers come first.
+		return onHold
+	case r.ReviewAll && !idle: // No task may be running when all sites are asked.
+		return onHold
+	case r.ReviewAll:
+		return readyToAskAll
+	case draining: // The running tasks have to end.
+		return onHold
+	case r.budgetInDoubt(): // The results of the silent clusters decide whether the rollout may go on.
+		return onHold
+	}
+	return readyToDecide
+}
+
+// idle reports whether every task and question has its answer.
+func (d *Driver) idle() bool { return d.pending == 0 }
 
 // decide starts the tasks that are next. A site gets no task before it has said what has happened to its clusters.
 func (d *Driver) decide() (Decision, error) {
@@ -105,6 +141,7 @@ func (d *Driver) decide() (Decision, error) {
 	return next, nil
 }
 
+// start hands a task to the program, and records its result when that comes.
 func (d *Driver) start(t Task) {
 	d.pending++
 	d.Program.Start(t, func(result Result) {
@@ -164,6 +201,7 @@ func (d *Driver) ask(site string) error {
 	})
 }
 
+// questionFor returns the question for a site, or for [AllSites].
 func (r *Rollout) questionFor(site string) Question {
 	q := Question{Site: site}
 	if site == AllSites {
