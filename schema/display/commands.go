@@ -1,6 +1,7 @@
 package display
 
 import (
+	"cmp"
 	"strings"
 
 	"certbook/schema/lazy"
@@ -77,6 +78,27 @@ func (l Language) Completed(english, typed string, withFlags func(arguments stri
 		lines[i] = t.text(line)
 	}
 	return strings.Join(lines, "\n")
+}
+
+// commandAsTyped returns the line of a [Command], beginning with what the reader types to start Certbook. It records
+// the new line too, so that [Wrap] knows it.
+func (t translator) commandAsTyped(p Phrase) string {
+	return t.phrases.addCommand(cmp.Or(t.typed, "certbook") + " " + p.arguments()[0])
+}
+
+// completedInEnglish returns the English text of a phrase, with its commands completed.
+func (t translator) completedInEnglish(p Phrase) string {
+	return t.completing(p.format(), func(format string) string { return t.inEnglish(format, p.arguments()) })
+}
+
+// inEnglish puts the texts of a phrase into its English format. They may be messages with commands, too.
+func (t translator) inEnglish(format string, arguments []string) string {
+	p := Phrase{format}
+	for _, argument := range arguments {
+		p = append(p, t.text(argument))
+	}
+	text, _ := p.english() // The phrasebook has only phrases that fit their format.
+	return text
 }
 
 // completing returns the text that fill makes of a format, with the commands that the format names completed. Their

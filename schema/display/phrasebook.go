@@ -14,7 +14,8 @@ import (
 //  1. [Message] and [Errorf] format the English text. They record its format and arguments in the phrasebook,
 //     with the text as the key (message.go). Such an entry is a [Phrase]. A process has one phrasebook.
 //  2. [Language.Text] looks the text up, and puts the arguments into the translation of the format
-//     (translate.go). A text that is not in the phrasebook stays as it is.
+//     (translate.go). It also finds messages that were joined into a longer text (search.go). A text that is not in
+//     the phrasebook stays as it is.
 //  3. Another process may print the text, for example from a log. [Phrases] returns the entries to store
 //     with the text, and [Learn] adds them to the phrasebook of the process that reads it.
 //  4. Old entries with arguments expire, so that a process can run for months. Their texts then stay in English.

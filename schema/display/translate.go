@@ -1,13 +1,13 @@
 package display
 
 import (
-	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
 )
 
-// This file finds the messages in an English text, and translates them. phrasebook.go has the overview.
+// This file translates one message. search.go finds the messages in a longer text, and commands.go completes the
+// commands in them. phrasebook.go has the overview.
 
 // Text translates what [Message] and [Errorf] have returned, and constant texts that have a
 // translation. Messages may be joined by "; ", and follow what they are about: "m1: ". Any other
@@ -33,99 +33,36 @@ func translateConstant(english string) string {
 	return koreanMessages()[english]
 }
 
-// These limit the search for messages, because a text may come from a host, and may have any length.
-const (
-	maxClauses  = 40 // A text with more clauses stays in English.
-	maxSubjects = 8  // The search for a message ends after so many names, such as those of a host and a file.
-)
-
-// translator translates into Korean, and completes commands.
+// translator makes the messages in a text again from their phrases: in Korean, with completed commands, or both.
 type translator struct {
 	phrases *phrasebook  // The messages are looked up here.
 	onUse   func(Phrase) // It is called with each phrase that the translation needs.
 
-	// These are set by [Language.Completed].
-	keepsEnglish bool
-	typed        string
-	withFlags    func(arguments string) string
-}
-
-// text translates all messages in a text. The parts between its semicolons are called clauses here. A clause may
-// be a message, a part of a message, or a text of somebody else.
-func (t translator) text(english string) string {
-	clauses := strings.Split(english, messageSeparator)
-	if len(clauses) > maxClauses {
-		return english
-	}
-	var out strings.Builder
-	for len(clauses) > 0 {
-		translation, count := t.firstMessage(clauses)
-		stayedEnglish := t.keepsEnglish || translation == strings.Join(clauses[:count], messageSeparator)
-		clauses = clauses[count:]
-
-		out.WriteString(translation)
-		switch {
-		case len(clauses) == 0: // Nothing follows.
-		case stayedEnglish:
-			out.WriteString(messageSeparator)
-		default:
-			out.WriteString(". ") // A Korean message is a sentence of its own.
-		}
-	}
-	return out.String()
-}
-
-// firstMessage translates the longest message with which the clauses begin, and returns how many of them it
-// covers. If they begin with no message, it returns the first clause as it is.
-func (t translator) firstMessage(clauses []string) (translation string, count int) {
-	for count = len(clauses); count > 0; count-- {
-		if translation, found := t.messageAfterSubjects(strings.Join(clauses[:count], messageSeparator)); found {
-			return translation, count
-		}
-	}
-	return clauses[0], 1
-}
-
-// messageAfterSubjects translates a message that may follow the names of what it is about, as in
-// "m1: admin.conf: the key is missing". The names and any indentation stay as they are.
-func (t translator) messageAfterSubjects(english string) (translation string, found bool) {
-	rest := strings.TrimLeft(english, " ")
-	if rest != english { // The spaces may belong to the message itself.
-		if translation, found = t.message(english); found {
-			return translation, true
-		}
-	}
-	for range maxSubjects {
-		if !strings.Contains(rest, " ") { // A single word is taken for a name, even if a message has the same text.
-			break
-		}
-		if translation, found = t.message(rest); found {
-			subjects := strings.TrimSuffix(english, rest)
-			return subjects + translation, true
-		}
-		_, rest, _ = strings.Cut(rest, subjectSeparator)
-	}
-	return "", false
+	// Only [Language.Completed] sets these.
+	keepsEnglish bool                          // The commands are completed, but nothing is translated.
+	typed        string                        // The reader starts Certbook with this, such as "sudo certbook".
+	withFlags    func(arguments string) string // It adds the reader's flags to the arguments of a command.
 }
 
 // message translates a text that is exactly one message.
 func (t translator) message(english string) (translation string, found bool) {
 	// The texts of errors.New and of the shipped playbooks are not in the phrasebook. One that has both a
 	// problem and its advice is too specific to be a user's by chance, so the catalog alone may decide.
-	if translation = translateConstant(english); translation != "" && strings.Contains(english, messageSeparator) {
+	translation = translateConstant(english)
+	if translation != "" && strings.Contains(english, messageSeparator) {
 		return t.constant(english, translation), true
 	}
 	p, known := t.phrases.find(english)
 	if !known {
 		return "", false
 	}
-	if p.format() == verbatimFormat || p.format() == finalCommandFormat { // It counts as found, so that nobody searches its parts.
+	switch p.format() {
+	case verbatimFormat, finalCommandFormat: // It counts as found, so that nobody searches its parts.
 		t.onUse(p)
 		return english, true
-	}
-	if p.format() == commandFormat {
+	case commandFormat:
 		t.onUse(p)
-		return t.phrases.addCommand(cmp.Or(t.typed, "certbook") + " " + p.arguments()[0]), true
+		return t.commandAsTyped(p), true
 	}
 	koreanFormat := koreanMessages()[p.format()]
 	if koreanFormat == "" {
@@ -133,9 +70,10 @@ func (t translator) message(english string) (translation string, found bool) {
 	}
 	t.onUse(p)
 	if t.keepsEnglish {
-		return t.completing(p.format(), func(format string) string { return t.inEnglish(format, p.arguments()) }), true
+		return t.completedInEnglish(p), true
 	}
-	return t.completing(koreanFormat, func(format string) string { return fmt.Sprintf(format, t.arguments(p)...) }), true
+	fill := func(format string) string { return fmt.Sprintf(format, t.arguments(p)...) }
+	return t.completing(koreanFormat, fill), true
 }
 
 // constant returns a message without arguments, given its translation.
@@ -144,16 +82,6 @@ func (t translator) constant(english, translation string) string {
 		translation = english
 	}
 	return t.completing(translation, func(text string) string { return text })
-}
-
-// inEnglish puts the texts of a phrase into its English format. They may be messages with commands, too.
-func (t translator) inEnglish(format string, arguments []string) string {
-	p := Phrase{format}
-	for _, argument := range arguments {
-		p = append(p, t.text(argument))
-	}
-	text, _ := p.english() // The phrasebook has only phrases that fit their format.
-	return text
 }
 
 // arguments translates the arguments of a phrase, because they may be messages too. A phrase has a text for each
