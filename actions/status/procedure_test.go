@@ -1,0 +1,219 @@
+package status
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/internal/procedure"
+	"certbook/schema/advice"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestWhichLoggedRunsReplaceAProcedure(t *testing.T) {
+	site := newCheckout(t)
+	stored := site.remembering(300, procedure.Record{}.With(procedure.Procedure{Playbook: "renew"}))
+	later := site.now.Add(time.Hour)
+	replacing, idle := *replacingRun(t, later, site.command("renew")), *idleRun(later, site.command("renew"))
+	repair := advice.Advice{Verb: advice.VerbRepair}
+	asIs := func(*history.Run) {}
+	for name, tc := range map[string]struct {
+		playbook string
+		run      history.Run
+		change   func(*history.Run)
+		counts   bool
+	}{
+		"it has replaced files":    {"renew", replacing, asIs, true},
+		"it had nothing to do":     {"renew", idle, asIs, false},
+		"it was postponed":         {"renew", idle, func(r *history.Run) { r.Postponed = true }, true},
+		"it waits at a gate":       {"renew", idle, func(r *history.Run) { r.Waits = true }, true},
+		"it is still running":      {"renew", replacing, func(r *history.Run) { r.Running = true }, false},
+		"the record includes it":   {"renew", replacing, func(r *history.Run) { r.Started = site.now }, false},
+		"it is of another cluster": {"renew", replacing, func(r *history.Run) { r.Origin.Invocation.Cluster = "b" }, false},
+		"it undoes a run":          {"renew", replacing, func(r *history.Run) { r.Origin.Undoes = otherRun }, false},
+		"it is a step of a repair": {"renew", replacing, func(r *history.Run) { r.Origin.Repair = repair }, false},
+		"a repair uses it first":   {"recover", replacing, func(r *history.Run) { r.Origin.Repair = repair }, true},
+		"it is the first use":      {"kubelets", idle, asIs, true},
+		"the first use has failed": {"kubelets", idle, func(r *history.Run) { r.Outcome = engine.OutcomeUnchanged }, false},
+		"it only prunes backups":   {"prune", replacing, asIs, false},
+	} {
+		tc.run.Origin.Invocation = site.command(tc.playbook, "hook.yaml")
+		tc.change(&tc.run)
+		record := stored.proceduresAfter(history.Runs{&tc.run})
+		remembered, _ := record.Of(tc.playbook)
+		assert.Equal(t, tc.counts, len(remembered.Overlays) > 0, name)
+		assert.Equal(t, tc.counts, record.AsOf.Equal(later), name)
+	}
+}
+
+func TestProcedureFromALogLacksWhatWasOnlyForThatRun(t *testing.T) {
+	in := &engine.Invocation{
+		Playbook: "/site/my-renew.yaml", BasedOn: "renew", Inventory: "/site/prod.yaml",
+		SiteOverlays: []string{"/fleet.yaml"}, Overlays: []string{"/site/hook.yaml"}, Vars: []string{"/site/vars.yaml"},
+		Set: []string{"force=true", "renew_before=90d", "target=shop", "password=hunter2"},
+	}
+	assert.Equal(t, procedure.Procedure{
+		Playbook: "renew", Inventory: "/site/prod.yaml", FromLog: true,
+		Settings: procedure.Settings{
+			Copy: "/site/my-renew.yaml", Overlays: []string{"/fleet.yaml", "/site/hook.yaml"}, Vars: in.Vars,
+			Set: []string{"target=shop", "password=REDACTED"},
+		},
+	}, loggedProcedure(in))
+
+	work := loggedWork(idleRun(now, in))
+	assert.Equal(t, []string{"force=true", "renew_before=90d", "target=shop", "password=REDACTED"}, work.Set)
+	assert.Equal(t, []string{"force=true"}, work.Asks)
+	assert.Equal(t, 90*day, work.Before)
+}
+
+func TestWhichHeldBackRunsOfTheLogsArePending(t *testing.T) {
+	site := newCheckout(t)
+	heldBack := func(playbook string) *history.Run {
+		run := idleRun(now.Add(day), site.command(playbook))
+		run.Postponed = true
+		return run
+	}
+	then := func(playbook string) *history.Run { return idleRun(now.Add(2*day), site.command(playbook)) }
+	for name, tc := range map[string]struct {
+		runs      history.Runs
+		postponed []string
+		pending   int
+	}{
+		"a renewal that is still postponed": {history.Runs{heldBack("renew")}, []string{"only on Sundays"}, 1},
+		"a renewal that the findings show":  {history.Runs{heldBack("renew")}, nil, 0},
+		"other work":                        {history.Runs{heldBack("kubelets")}, nil, 1},
+		"a check has followed":              {history.Runs{heldBack("kubelets"), then("check")}, nil, 1},
+		"a run has followed":                {history.Runs{heldBack("kubelets"), then("kubelets")}, nil, 0},
+		"a check came before":               {history.Runs{idleRun(now, site.command("check")), heldBack("kubelets")}, nil, 1},
+	} {
+		c := site.remembering(300, recordOf())
+		c.Postponed = tc.postponed
+		assert.Len(t, c.proceduresAfter(tc.runs).Pending, tc.pending, name)
+	}
+}
+
+func TestFlagsOfAnEarlierReleaseOnlyCountUntilARunIsRemembered(t *testing.T) {
+	site := newCheckout(t)
+	c := site.remembering(300, recordOf())
+	c.memory.Settings = advice.Join("-f", site.path("hook.yaml"))
+	assert.Empty(t, c.proceduresAfter(nil).Procedures)
+
+	c.memory.Site = recordOf()
+	renewal, _ := c.proceduresAfter(nil).Of("renew")
+	assert.Equal(t, []string{site.path("hook.yaml")}, renewal.Overlays)
+	assert.True(t, renewal.FromLog)
+
+	c.memory.Settings = ""
+	assert.Empty(t, c.proceduresAfter(nil).Procedures)
+}
+
+func TestRememberedRecordOutlastsChecks(t *testing.T) {
+	site := newCheckout(t)
+	run := site.result(renewed(), site.command("renew"))
+	run.Remember(procedure.Record{}.With(site.withHook("renew")))
+	site.save(run)
+	check := site.result(found(true, 300), site.command("check"))
+	require.NoError(t, site.store.SaveCheck(check, nil, false))
+
+	record, mayBeMoved := site.store.Procedures(check, nil)
+	require.Len(t, record.Procedures, 1)
+	assert.Equal(t, site.withHook("renew").Files, record.Procedures[0].Files)
+	assert.False(t, mayBeMoved)
+}
+
+func TestUnknownClusterMayBeAMovedOneWithHooks(t *testing.T) {
+	for name, hasHook := range map[string]bool{"with a hook": true, "without": false} {
+		site := newCheckout(t)
+		renewal := procedure.Procedure{Playbook: "renew"}
+		if hasHook {
+			renewal = site.withHook("renew")
+		}
+		site.save(site.remembering(300, procedure.Record{}.With(renewal)))
+		unknown := Failed(&engine.Invocation{Inventory: site.write("other.yaml", "")}, "no route to host", site.now)
+
+		record, mayBeMoved := site.store.Procedures(unknown, nil)
+		assert.Empty(t, record.Procedures, name)
+		assert.Equal(t, hasHook, mayBeMoved, name)
+
+		site.save(unknown)
+		_, mayBeMoved = site.store.Procedures(unknown, nil)
+		assert.False(t, mayBeMoved, "a known cluster, %s", name)
+	}
+}
+
+func TestNewCheckoutIsAdvisedWithItsOwnFiles(t *testing.T) {
+	old, moved := newCheckout(t), newCheckout(t)
+	stored := moved.remembering(20, procedure.Record{}.With(old.withHook("renew")))
+	moved.save(stored)
+
+	record, _ := moved.store.Procedures(stored, nil)
+	assert.Equal(t, []string{moved.path("hook.yaml")}, record.Procedures[0].Overlays)
+	assert.Equal(t, []string{moved.path("hook.yaml")}, moved.status().settingsFor("renew").Overlays)
+}
+
+func TestNewerProcedureOfAFleetWins(t *testing.T) {
+	for name, isNewer := range map[string]bool{"the rollout came last": true, "the run by hand came last": false} {
+		site := newCheckout(t)
+		byHand := site.remembering(300, procedure.Record{}.With(procedure.Procedure{Playbook: "renew"}))
+		byHand.memory.Advised = map[string]procedure.Settings{"renew": {}}
+		site.save(byHand)
+
+		rollout := site.remembering(300, procedure.Record{}.With(site.withHook("renew")))
+		rollout.Given, rollout.memory.Fleet = "prod", []string{site.write("fleet.yaml", "version: 1\n")}
+		if !isNewer {
+			rollout.memory.Site.AsOf = now
+		}
+		clusters := filepath.Join(filepath.Dir(string(site.store)), "fleets", "all", "clusters")
+		require.NoError(t, os.MkdirAll(filepath.Join(clusters, "another"), 0o700))
+		_, err := In(filepath.Join(clusters, "prod")).Save(&rollout)
+		require.NoError(t, err)
+
+		record, _ := site.store.Procedures(byHand, nil)
+		assert.Equal(t, isNewer, record.Procedures[0].HasSteps(), name)
+		assert.Equal(t, isNewer, record.AsOf.Equal(site.now), name)
+		assert.Equal(t, []string{site.path("fleet.yaml")}, record.Fleet, name)
+
+		shown := site.status()
+		assert.Equal(t, isNewer, shown.memory.Advised == nil, "a rollout outdates the last advice: %s", name)
+		assert.False(t, shown.suitsTimer(), "a timer would bypass the waves of the fleet: %s", name)
+	}
+}
+
+func TestOverlaysOfAFleetAreThoseOfTheLastCommand(t *testing.T) {
+	var c Cluster
+	c.memory.Site = c.memory.Site.With(procedure.Procedure{
+		Playbook: "renew", Files: []procedure.File{{Path: "/fleet.yaml", ByFleet: true}, {Path: "/own.yaml"}},
+	})
+	assert.Equal(t, []string{"/fleet.yaml"}, c.proceduresAfter(nil).Fleet, "release 0.12.0 has only marked them")
+	c.memory.Fleet = []string{}
+	assert.Empty(t, c.proceduresAfter(nil).Fleet, "the fleet no longer names any")
+}
+
+func TestSettingsWithWhichTheStatusAdvisesAPlaybook(t *testing.T) {
+	site := newCheckout(t)
+	hook := site.withHook("renew").Settings
+	record := procedure.Record{}.With(site.withHook("renew"))
+	type advised = map[string]procedure.Settings
+	for name, tc := range map[string]struct {
+		record   procedure.Record
+		advised  advised
+		playbook string
+		hasHook  bool
+	}{
+		"a renewal has its own hook":           {record, advised{"renew": {}}, "renew", true},
+		"a check has none":                     {record, nil, "check", false},
+		"another playbook takes it":            {record, nil, "kubelets", true},
+		"the last command has found it to fit": {record, advised{"kubelets": hook}, "kubelets", true},
+		"the last command has found it unfit":  {record, advised{"kubelets": {}}, "kubelets", false},
+		"only a check has had it":              {recordOf(), advised{"renew": hook}, "renew", true},
+	} {
+		c := site.remembering(300, tc.record)
+		c.memory.Advised = tc.advised
+		assert.Equal(t, tc.hasHook, len(c.settingsFor(tc.playbook).Overlays) > 0, name)
+	}
+}

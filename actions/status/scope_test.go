@@ -1,0 +1,53 @@
+package status
+
+import (
+	"testing"
+
+	"certbook/engine"
+	"certbook/internal/procedure"
+	"certbook/schema/advice"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestSettingsOfARunOnlyGoToItsOwnPlaybook(t *testing.T) {
+	scope := ScopeOf(&engine.Invocation{
+		Playbook: "/site/my-renew.yaml", BasedOn: "renew", Inventory: "prod.yaml", Root: "/host",
+		SiteOverlays: []string{"fleet.yaml"}, Overlays: []string{"hook.yaml"},
+	})
+	assert.Equal(t, "certbook run /site/my-renew.yaml -i prod.yaml --root /host -f fleet.yaml -f hook.yaml",
+		scope.Complete(advice.Run(advice.Renew)).Command())
+	assert.Equal(t, "certbook run recover -i prod.yaml --root /host", scope.Complete(advice.Run(advice.Recover)).Command())
+}
+
+func TestOnlyAFileThatIsBasedOnABuiltInPlaybookIsACopy(t *testing.T) {
+	for name, in := range map[string]*engine.Invocation{
+		"a playbook of the site": {Playbook: "/site/own.yaml"},
+		"a built-in playbook":    {Playbook: "renew", BasedOn: "renew"},
+		"another name for one":   {Playbook: "renew.yaml", BasedOn: "renew"},
+	} {
+		assert.Empty(t, ScopeOf(in).Settings(in.Identity()).Copy, name)
+	}
+}
+
+func TestStatusKeepsTheSettingsOfEachAdvisedPlaybook(t *testing.T) {
+	c := newCheckout(t).remembering(300, recordOf())
+	c.Hosts[1].Findings = []engine.Finding{{Advice: advice.Run(advice.Kubelets), Own: advice.Run(advice.Extend)}, lost}
+	settings := advice.Settings{}
+	scope := advice.Scope{Cluster: "prod", Access: []string{"--ssh-config", "ssh"}, Without: "!m3"}
+	scope.Settings = func(string) advice.Settings {
+		settings.Set = []string{"renew_before=90d", "target=shop", "password=hunter2"}
+		return settings
+	}
+
+	c.keepScope(scope)
+	kept := procedure.Settings{Set: []string{"target=shop", "password=REDACTED"}}
+	assert.Equal(t, map[string]procedure.Settings{"renew": kept, "kubelets": kept, "extend-ca": kept}, c.memory.Advised)
+	assert.True(t, c.memory.NameFromFlag)
+	assert.Equal(t, scope.Access, c.memory.Access)
+	assert.Equal(t, "!m3", c.memory.Without)
+
+	settings.Copy = "/site/my-renew.yaml"
+	c.keepScope(scope)
+	assert.Contains(t, c.memory.Advised, advice.Recover, "the variables of a copy may not fit a recovery")
+}
