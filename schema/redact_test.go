@@ -80,3 +80,47 @@ func TestRedactKeepsTheOtherParametersOfAURL(t *testing.T) {
 		assert.Equal(t, want, clean)
 	}
 }
+
+func TestRedactReturnsEveryValueThatItHides(t *testing.T) {
+	clean, hidden := schema.Redact("", "curl -u ops:Plum7 https://kim:Pear8@lb/ --token Fig9")
+	assert.Equal(t, "curl -u ops:REDACTED https://kim:REDACTED@lb/ --token REDACTED", clean)
+	assert.Equal(t, []string{"Plum7", "Pear8", "Fig9"}, hidden)
+
+	clean, hidden = schema.Redact("client_secret", "two words")
+	assert.Equal(t, "REDACTED", clean)
+	assert.Equal(t, []string{"two words"}, hidden)
+}
+
+func TestProgramBeforeAFlagDecidesWhetherItHasAPassword(t *testing.T) {
+	for line, hasPassword := range map[string]bool{
+		"curl -u 1000:1000":                    true,
+		"etcdctl --user system:root":           true,
+		"ctr images pull -u 1000:1000":         true,
+		"ctr run -u 1000:1000":                 false,
+		"lb.sh -u 1000:1000":                   false,
+		"lb.sh -u 1000:Plum7":                  true,
+		"lb.sh -u system:Plum7":                true,
+		"lb.sh -U ops:Plum7":                   true,
+		"lb.sh file-u ops:Plum7":               false,
+		"docker run -u app:staff":              false,
+		"docker run app lbctl -u app:staff":    true,
+		"kubectl create x -- lb -u app:staff":  true,
+		"curl lb; docker run -u app:staff":     false,
+		"curl lb && docker run -u app:staff":   false,
+		"curl lb | docker run -u app:staff":    false,
+		"curl lb\ndocker run -u app:staff":     false,
+		"curl lb \\\n  -u 1000:1000":           true,
+		"lb.sh '--user=system:kube-scheduler'": false,
+	} {
+		_, hidden := schema.Redact("", line)
+		assert.Equal(t, hasPassword, len(hidden) > 0, line)
+	}
+}
+
+func TestSecretInAQueryEndsOnlyAtAnotherParameter(t *testing.T) {
+	_, hidden := schema.Redact("", "https://lb/?token=hunter&two")
+	assert.Equal(t, []string{"hunter&two"}, hidden)
+
+	_, found := schema.Scrub("", "https://lb/?token=Plum7&password=Pear8&a=1")
+	assert.Equal(t, 2, found)
+}

@@ -1,0 +1,49 @@
+package secret_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"certbook/engine/internal/secret"
+)
+
+func TestLogRefersToTheSourceOfEachPassword(t *testing.T) {
+	var s secret.Set
+	s.AddCommand("", "curl -u ops:late-Word lb")
+	s.AddVariable("tls_secret", "ingress-tls")
+	s.AddVariable("tls_secret", "ingress-tls") // Another host has the same value.
+	s.AddVariable("tls_secret", "ingress-tls-m2")
+	s.AddVariable("lb", map[string]any{"password": "Plum7"})
+	s.AddCommand("steps.login", "curl -u ops:hunter2 lb")
+	for text, parts := range map[string][]any{
+		"secret/ingress-tls created": {"secret/", "vars.tls_secret#1", " created"},
+		"ingress-tls-m2":             {"", "vars.tls_secret#2", ""},
+		"hunter2 or Plum7":           {"", "steps.login#1", " or ", "vars.lb.password#1", ""},
+		"Plum7Plum7":                 {"", "vars.lb.password#1", "", "vars.lb.password#1", ""},
+	} {
+		outputs := map[string]any{"stdout": text, "stderr": "none", "rc": 0}
+		logged := s.SplitOutputs(outputs)
+		assert.Equal(t, map[string]any{"stdout in parts": parts, "stderr": "none", "rc": 0}, logged)
+		assert.Equal(t, text, outputs["stdout"], "later steps get the real value")
+		assert.Equal(t, outputs, s.JoinOutputs(logged))
+		assert.Contains(t, logged, "stdout in parts", "the event stays as it was logged")
+	}
+}
+
+func TestOutputWithAnEncryptedSecretIsNotLoggedInParts(t *testing.T) {
+	var s secret.Set
+	s.Add("sealed-Word")
+	s.AddVariable("lb_password", "hunter2")
+	assert.Empty(t, s.SplitOutputs(map[string]any{"stdout": "hunter2 sealed-Word"}))
+}
+
+func TestOneUnknownReferenceLosesOnlyItsOutput(t *testing.T) {
+	var s secret.Set
+	s.AddVariable("lb_password", "hunter2")
+	outputs := s.JoinOutputs(map[string]any{
+		"stdout in parts": []any{"", "vars.lb_password#1", " ", "vars.lb_password#2", ""},
+		"stderr in parts": []any{"refused ", "vars.lb_password#1", ""},
+	})
+	assert.Equal(t, map[string]any{"stderr": "refused hunter2"}, outputs)
+}
