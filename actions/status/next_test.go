@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/certs/overview"
+	"certbook/actions/internal/model/codes"
 	"certbook/engine"
 	"certbook/internal/procedure"
 	"certbook/schema/advice"
@@ -88,7 +90,11 @@ func TestStoredFixGetsTheFlagsOfToday(t *testing.T) {
 			c.memory.Site = c.memory.Site.With(site.withHook("renew"))
 		}
 		c.memory.Advised = tc.advised
-		c.Hosts[1].Findings = []engine.Finding{engine.Finding{What: "a name is missing", Warning: tc.isWarning}.With(fix)}
+		finding := engine.NewFinding("a certificate has too many rights", fix)
+		if tc.isWarning {
+			finding.Code = codes.CertificatePrivileged
+		}
+		c.Hosts[1].Findings = []engine.Finding{finding}
 		site.save(c)
 		assert.Equal(t, "certbook run renew "+tc.want, site.short(site.status().Hosts[1].Findings[0].Advised().Command()), name)
 	}
@@ -103,4 +109,15 @@ func TestRepairTakesTheFlagsOfFindingsOnlyFromAnEarlierRelease(t *testing.T) {
 
 	c.memory.Advised, c.memory.Without = map[string]procedure.Settings{}, "!m3"
 	assert.Equal(t, "certbook repair -i prod.yaml --limit '!m3'", c.repair(scope).Command())
+}
+
+func TestFixThatWaitsForAPersonIsOnlyShownBesideItsCause(t *testing.T) {
+	cause := engine.NewFinding("the kubelet is stopped", advice.Manual("start the kubelet"))
+	effect := engine.Finding{What: "a certificate has expired", Own: advice.Run(advice.Recover), Cure: cause.Cure}
+	c := Cluster{Hosts: []overview.HostCheck{{Findings: []engine.Finding{effect}}}}
+	assert.Equal(t, cause.Cure, c.fixOf(effect))
+
+	c.Hosts = append(c.Hosts, overview.HostCheck{Findings: []engine.Finding{cause}})
+	assert.Empty(t, c.fixOf(effect))
+	assert.Equal(t, cause.Cure, c.fixOf(cause))
 }
