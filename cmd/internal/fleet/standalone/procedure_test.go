@@ -1,0 +1,130 @@
+package standalone
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"certbook/actions/status"
+	"certbook/cmd/internal/fleet"
+	"certbook/engine"
+	"certbook/internal/procedure"
+	"certbook/schema/advice"
+)
+
+// twoClusters is a fleet of the clusters east and west, with all its files in one directory.
+type twoClusters struct {
+	*Controller
+	t   *testing.T
+	dir string
+}
+
+func newTwoClusters(t *testing.T) twoClusters {
+	f := twoClusters{&Controller{}, t, t.TempDir()}
+	f.Fleet, f.RunDir = &fleet.Fleet{Name: "all"}, filepath.Join(f.dir, "runs")
+	for _, name := range []string{"east", "west"} {
+		text := "version: 1\nhosts:\n  m1: {address: " + name + ".invalid}\ngroups:\n  masters: {hosts: [m1]}\n"
+		f.Fleet.Clusters = append(f.Fleet.Clusters, fleet.Cluster{Name: name, Inventory: f.write(name+".yaml", text)})
+	}
+	return f
+}
+
+func (f twoClusters) write(name, text string) string {
+	file := filepath.Join(f.dir, name)
+	require.NoError(f.t, os.WriteFile(file, []byte(text), 0o600))
+	return file
+}
+
+// hook writes an overlay that adds one step.
+func (f twoClusters) hook(name string) string {
+	return f.write(name+".yaml", "version: 1\nname: "+name+"\ninsert:\n  - at: after_host\n    steps:\n"+
+		"      - {id: "+name+", action: run-command, with: {argv: [smoke]}}\n")
+}
+
+func (f twoClusters) east() member { return member{f.Controller, f.Fleet.Clusters[0]} }
+
+// line returns a command without the directory.
+func (f twoClusters) line(a advice.Advice) string {
+	return strings.ReplaceAll(a.Command(), f.dir+"/", "")
+}
+
+// renewedWith stores that a rollout has renewed a cluster with some settings.
+func (f twoClusters) renewedWith(of fleet.Cluster, settings procedure.Settings) {
+	seen := status.Failed(&engine.Invocation{Cluster: of.Name, Inventory: of.Inventory}, "", time.Now())
+	renewal := procedure.Procedure{Playbook: advice.Renew, Settings: settings, Inventory: of.Inventory}
+	seen.Remember(procedure.Record{}.With(renewal))
+	_, err := status.In(f.Dir(of.Name)).Save(&seen)
+	require.NoError(f.t, err)
+}
+
+func TestCommandsForOneClusterHaveTheOverlaysOfItsFleet(t *testing.T) {
+	f := newTwoClusters(t)
+	f.Fleet.Clusters[0].Overlays = []string{f.hook("window")}
+	assert.Equal(t, "certbook check -f window.yaml -i east.yaml --run-dir runs", f.line(f.east().Check()))
+	assert.Equal(t, "certbook run renew -i east.yaml -f window.yaml --run-dir runs", f.line(f.east().Renew()))
+
+	t.Setenv("CERTBOOK_RUN_DIR", f.RunDir)
+	assert.Equal(t, "certbook check -f window.yaml -i east.yaml", f.line(f.east().Check()))
+}
+
+func TestOnlyARenewalIsRepeatedWithTheVariablesOfItsRollout(t *testing.T) {
+	f := newTwoClusters(t)
+	f.Options.Set = []string{"force=true"}
+	own := f.write("own.yaml", "version: 1\nname: own\nvars: {force: false}\nplays:\n  - name: own\n    hosts: masters\n"+
+		"    steps:\n      - {id: own, action: run-command, when: vars.force, with: {argv: [smoke]}}\n")
+	for playbook, want := range map[string]string{
+		advice.Renew:    "renew --set force=true",
+		own:             "own.yaml --set force=true",
+		advice.Kubelets: "renew",
+	} {
+		f.playbook = playbook
+		assert.Equal(t, "certbook run "+want+" -i east.yaml --run-dir runs", f.line(f.east().Renew()), playbook)
+	}
+}
+
+func TestClusterWithUnreadableDocumentsIsOnlyAdvisedACheck(t *testing.T) {
+	f := newTwoClusters(t)
+	f.write("east.yaml", "hosts: [")
+	assert.Equal(t, "certbook check -i east.yaml", f.line(f.east().Check()))
+	assert.Zero(t, f.east().Renew())
+}
+
+func TestProcedureOfAFleetIsWhatItsClustersHaveInCommon(t *testing.T) {
+	f := newTwoClusters(t)
+	smoke, window := f.hook("smoke"), f.hook("window")
+	f.Fleet.Clusters[0].Overlays = []string{window}
+	east, west, both := f.Fleet.Clusters[0], f.Fleet.Clusters[1], []string{"east", "west"}
+	overlaysOf := func(playbook string, names ...string) []string {
+		settings, _, isKnown := f.Procedure(playbook, names)
+		require.True(t, isKnown, "%s on %s", playbook, names)
+		return settings.Overlays
+	}
+	assert.Empty(t, overlaysOf(advice.Renew, both...))
+
+	f.renewedWith(west, procedure.Settings{Overlays: []string{smoke}, Set: []string{"validity=90d", "keep_backups=3"}})
+	assert.Equal(t, []string{smoke}, overlaysOf(advice.Renew, both...), "a cluster that was never renewed does not differ")
+
+	f.renewedWith(east, procedure.Settings{Overlays: []string{window, smoke}, Set: []string{"validity=90d"}})
+	assert.Equal(t, []string{smoke}, overlaysOf(advice.Renew, both...), "the fleet names its own overlays")
+	_, unused, _ := f.Procedure(advice.Renew, both)
+	assert.Equal(t, []string{"--set keep_backups=3", "--set validity=90d"}, unused)
+
+	f.renewedWith(east, procedure.Settings{})
+	_, _, isKnown := f.Procedure(advice.Renew, both)
+	assert.False(t, isKnown, "the clusters differ")
+	assert.Equal(t, []string{smoke}, overlaysOf(advice.Renew, "west"))
+	assert.Empty(t, overlaysOf(advice.Renew, "east"))
+}
+
+func TestAnotherPlaybookOnlyTakesTheOverlaysThatFitIt(t *testing.T) {
+	f := newTwoClusters(t)
+	smoke := f.hook("smoke")
+	f.Options.Overlays = []string{smoke}
+	renewal := procedure.Procedure{Settings: procedure.Settings{Overlays: []string{smoke, f.hook("other")}}}
+	assert.Equal(t, []string{smoke}, f.east().fit(advice.Kubelets, renewal).Overlays)
+}
