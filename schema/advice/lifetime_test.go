@@ -3,6 +3,7 @@ package advice_test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"certbook/schema/advice"
@@ -36,4 +37,35 @@ func TestErrorsCarryTheirNextSteps(t *testing.T) {
 	problems, steps := advice.SplitNext(err)
 	require.Equal(t, "m1: it has failed\nnext: this is the output of a program\nm2 too", problems)
 	require.Equal(t, []advice.Advice{resume, rollback}, steps)
+}
+
+func TestLifetimesAreThoseOfTheManual(t *testing.T) {
+	for want, assignments := range map[advice.Lifetime][]string{
+		advice.ForCluster: {"restart=manifest", "team=ops", "names=[all]", "ca_validity=20y"},
+		advice.ForWork:    {"add_sans=[a]", "remove_sans"},
+		advice.Permission: {"change_issuer", "ignore_window=true", "restart_anyway"},
+		advice.ForRun: {
+			"force", "names=[apiserver]", "stage", "cas", "from", "minority", "adopt", "revoked", "copy_keys", "at", "ca_validity=0",
+		},
+	} {
+		for _, assignment := range assignments {
+			require.Equal(t, want, advice.LifetimeOf(assignment), assignment)
+		}
+	}
+}
+
+func TestNameOfAnotherPlaybooksVariableIsTheSitesOwn(t *testing.T) {
+	typed := strings.Fields("stage cas names from minority adopt revoked copy_keys at=noon at=2030-01-01 force")
+	for playbook, ofSite := range map[string]string{
+		advice.Renew:       "stage cas from minority adopt revoked copy_keys at=noon",
+		advice.Recover:     "stage cas from minority adopt revoked copy_keys at=noon",
+		advice.RotateCA:    "names from minority adopt revoked copy_keys at=noon",
+		advice.RotateSAKey: "cas names from minority adopt revoked copy_keys at=noon",
+		advice.Extend:      "stage revoked copy_keys at=noon",
+		advice.Restore:     "stage at=noon",
+	} {
+		require.Equal(t, strings.Fields(ofSite), advice.LastingFor(playbook, typed, advice.ForCluster), playbook)
+		forRun := advice.LastingFor(playbook, typed, advice.ForRun)
+		require.ElementsMatch(t, typed, append(forRun, strings.Fields(ofSite)...), playbook)
+	}
 }
