@@ -12,10 +12,10 @@ import (
 	"certbook/schema"
 )
 
-// editedCopy returns the first step of a copy of a built-in playbook that matches, after an edit of the copy's text.
-func editedCopy(t *testing.T, playbook, pattern, replacement string, matches func(schema.Step) bool) schema.Step {
+// editedCopy returns the first step of a copy of renew that matches, after an edit of the copy's text.
+func editedCopy(t *testing.T, pattern, replacement string, matches func(schema.Step) bool) schema.Step {
 	t.Helper()
-	src, err := playbooks.Source(playbook)
+	src, err := playbooks.Source("renew")
 	require.NoError(t, err)
 	edit := regexp.MustCompile(pattern)
 	require.True(t, edit.Match(src.Data), pattern)
@@ -32,8 +32,8 @@ func editedCopy(t *testing.T, playbook, pattern, replacement string, matches fun
 
 func TestOnlyAnEditedTimeoutOfACopyIsTheSitesChoice(t *testing.T) {
 	const timeout = `(?m)^(\s+timeout: )(\d+[smh])`
-	edited := editedCopy(t, "renew", timeout, "${1}77m", func(step schema.Step) bool { return step.Timeout.Std() == 77*time.Minute })
-	kept := editedCopy(t, "renew", timeout, "$1$2", func(step schema.Step) bool { return step.ID.Value == edited.ID.Value })
+	edited := editedCopy(t, timeout, "${1}77m", func(step schema.Step) bool { return step.Timeout.Std() == 77*time.Minute })
+	kept := editedCopy(t, timeout, "$1$2", func(step schema.Step) bool { return step.ID.Value == edited.ID.Value })
 	assert.Zero(t, kept.TimeoutPos)
 	assert.NotZero(t, edited.TimeoutPos)
 	assert.True(t, edited.IsCopied)
@@ -41,5 +41,5 @@ func TestOnlyAnEditedTimeoutOfACopyIsTheSitesChoice(t *testing.T) {
 
 func TestPlaybookThatIsBasedOnNoneHasNoCopiedSteps(t *testing.T) {
 	first := func(schema.Step) bool { return true }
-	assert.False(t, editedCopy(t, "renew", `(?m)^based_on:.*`, "", first).IsCopied)
+	assert.False(t, editedCopy(t, `(?m)^based_on:.*`, "", first).IsCopied)
 }

@@ -12,10 +12,10 @@ import (
 )
 
 // usingURL returns the request for a playbook that reads the variable url.
-func usingURL(t *testing.T, inventory string, set ...string) Request {
+func usingURL(t *testing.T, set ...string) Request {
 	t.Helper()
 	text := "version: 1\nname: own\nvars: {url: x, unread: y, token: ''}\nplays: [{name: p, hosts: all, steps: [" + printing("tell", "vars.url") + "]}]"
-	r := request(t, writeTemp(t, "own.yaml", text), inventory)
+	r := request(t, writeTemp(t, "own.yaml", text), siteHosts)
 	r.Set = set
 	return r
 }
@@ -28,7 +28,7 @@ func planOf(t *testing.T, docs *Loaded) *engine.Plan {
 }
 
 func TestOnlyANewRunRefusesAHiddenValue(t *testing.T) {
-	r := usingURL(t, siteHosts, "unread=z", "url=https://ops:REDACTED@example.org")
+	r := usingURL(t, "unread=z", "url=https://ops:REDACTED@example.org")
 	_, err := Load(r)
 	require.ErrorContains(t, err, "--set url has REDACTED instead of a secret")
 
@@ -40,7 +40,7 @@ func TestOnlyANewRunRefusesAHiddenValue(t *testing.T) {
 
 func TestValueThatIsNotStoredGetsAWarningWithoutIt(t *testing.T) {
 	warnings := func(assignment string) string {
-		docs := mustLoad(t, usingURL(t, siteHosts, assignment))
+		docs := mustLoad(t, usingURL(t, assignment))
 		return strings.Join(docs.Warnings(planOf(t, docs)), "\n")
 	}
 	told := warnings("token=hunter2")

@@ -11,7 +11,7 @@ import (
 
 func TestWarningThatAnAnsibleVariableLacksItsPrefix(t *testing.T) {
 	warnings := func(set ...string) []string {
-		docs := mustLoad(t, usingURL(t, siteHosts, set...))
+		docs := mustLoad(t, usingURL(t, set...))
 		unprefixed.Add(docs.Inventory, map[string]string{"url": "hosts.ini:1:1", "unread": "hosts.ini:2:1", "ntp": "hosts.ini:3:1"})
 		return docs.UnprefixedVariables(planOf(t, docs))
 	}
