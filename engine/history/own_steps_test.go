@@ -29,7 +29,8 @@ func TestStepOfTheSiteIsLeftUntilItIsUndoneOrItsHostIsFinished(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			events := []engine.Event{stepEvent(engine.StepOK, "m1", "look")}
 			for _, kind := range append([]engine.Kind{engine.StepStarted}, c.kinds...) {
-				events = append(events, engine.Event{Kind: kind, Host: "m1", Step: "drain", Action: c.action, Overlay: c.overlay})
+				e := engine.Event{Kind: kind, Host: "m1", Step: "drain", Action: c.action, Overlay: c.overlay}
+				events = append(events, e)
 			}
 			events = append(events, finished("m1", c.outcome), runFinished(c.outcome))
 			d := Dir(t.TempDir())

@@ -82,12 +82,21 @@ func TestAccountSaysWhatHasHappenedAtEachGate(t *testing.T) {
 		end    engine.Event
 		want   string // It is "" for a step that is no gate.
 	}{
-		"open":         {"assert", engine.Event{Kind: engine.StepOK, Guards: "run"}, "gate open"},
-		"closed":       {"postpone", engine.Event{Kind: engine.StepOK, Message: "not now: it is Friday"}, "gate closed: it is Friday"},
-		"refused":      {"assert", engine.Event{Kind: engine.StepFailed, Guards: "play", Error: "no ticket"}, "failed no ticket"},
-		"declined":     {"confirm", engine.Event{Kind: engine.StepFailed, Error: "declined"}, "failed declined"},
-		"confirmed":    {"confirm", engine.Event{Kind: engine.StepChanged}, "gate passed by kim: asked: Go on?"},
-		"with warning": {"assert", engine.Event{Kind: engine.StepOK, Guards: "run", Warnings: []string{"a", "b"}}, "gate passed with a warning  a; b"},
+		"open": {"assert", engine.Event{Kind: engine.StepOK, Guards: "run"}, "gate open"},
+		"closed": {
+			"postpone", engine.Event{Kind: engine.StepOK, Message: "not now: it is Friday"},
+			"gate closed: it is Friday",
+		},
+		"refused": {
+			"assert", engine.Event{Kind: engine.StepFailed, Guards: "play", Error: "no ticket"},
+			"failed no ticket",
+		},
+		"declined":  {"confirm", engine.Event{Kind: engine.StepFailed, Error: "declined"}, "failed declined"},
+		"confirmed": {"confirm", engine.Event{Kind: engine.StepChanged}, "gate passed by kim: asked: Go on?"},
+		"with warning": {
+			"assert", engine.Event{Kind: engine.StepOK, Guards: "run", Warnings: []string{"a", "b"}},
+			"gate passed with a warning a; b",
+		},
 
 		"a step that fails":    {"assert", engine.Event{Kind: engine.StepFailed, Error: "no"}, ""},
 		"a step that succeeds": {"assert", engine.Event{Kind: engine.StepOK}, ""},
@@ -140,7 +149,10 @@ func TestAccountHasEachCommandAndRequestOfTheUser(t *testing.T) {
 	}{
 		"a query":      {"run-command", []engine.Event{ping(0), ok}, "ok", "$ ping lb"},
 		"two commands": {"run-command", []engine.Event{ping(0), exited(0, "reads", "id"), ok}, "ok", "$ ping lb\n$ id"},
-		"a request":    {"http-request", []engine.Event{intends("POST https://lb/", "sent"), changed}, "changed", "POST https://lb/"},
+		"a request": {
+			"http-request", []engine.Event{intends("POST https://lb/", "sent"), changed},
+			"changed", "POST https://lb/",
+		},
 		"a repeated query": {
 			"wait-for", []engine.Event{ping(1), ping(1), ping(0), ok},
 			"ok", "$ ping lb  # exit status 1\n$ ping lb",
@@ -173,7 +185,8 @@ func TestAccountNamesWhatARunWasStartedWith(t *testing.T) {
 		Vars: []string{"/site/vars.yaml"}, Set: []string{"force=true"},
 	}
 	documents := map[string]string{}
-	for name := range strings.FieldsSeq("mine.yaml a.yaml b.yaml fleet.yaml drain.yaml vars.yaml <hooks> steps.yaml rain.yaml") {
+	const names = "mine.yaml a.yaml b.yaml fleet.yaml drain.yaml vars.yaml <hooks> steps.yaml rain.yaml"
+	for name := range strings.FieldsSeq(names) {
 		documents[name] = "hash"
 	}
 	require.Equal(t, []report.Line{

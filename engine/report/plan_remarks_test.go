@@ -26,7 +26,9 @@ func planTextOf(rep *engine.Report, style report.Style, hosts []string, steps ..
 }
 
 func TestPlanNamesItsHostsIfItSparesOthers(t *testing.T) {
-	change := engine.StepReport{ID: "motd", Status: engine.StatusPlanned, Verb: "write", Changes: []engine.Change{{Subject: "/etc/motd"}}}
+	change := engine.StepReport{
+		ID: "motd", Status: engine.StatusPlanned, Verb: "write", Changes: []engine.Change{{Subject: "/etc/motd"}},
+	}
 	for name, c := range map[string]struct {
 		all, changed []string
 		leftOut      *engine.Report
