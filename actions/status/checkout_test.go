@@ -56,10 +56,10 @@ func (c checkout) command(playbook string, overlays ...string) *engine.Invocatio
 	return in
 }
 
-// withHook returns the procedure of a playbook that was run with hook.yaml.
-func (c checkout) withHook(playbook string) procedure.Procedure {
+// renewalWithHook returns the procedure of a renewal that was run with hook.yaml.
+func (c checkout) renewalWithHook() procedure.Procedure {
 	return procedure.Procedure{
-		Playbook:  playbook,
+		Playbook:  "renew",
 		Inventory: c.path("prod.yaml"),
 		Settings:  procedure.Settings{Overlays: []string{c.path("hook.yaml")}},
 		Files:     []procedure.File{{Path: c.path("hook.yaml"), Steps: []procedure.Step{{ID: "smoke", At: "after_host"}}}},

@@ -87,7 +87,7 @@ func TestStoredFixGetsTheFlagsOfToday(t *testing.T) {
 		site := newCheckout(t)
 		c := site.remembering(300, recordOf())
 		if tc.hasHook {
-			c.memory.Site = c.memory.Site.With(site.withHook("renew"))
+			c.memory.Site = c.memory.Site.With(site.renewalWithHook())
 		}
 		c.memory.Advised = tc.advised
 		finding := engine.NewFinding("a certificate has too many rights", fix)

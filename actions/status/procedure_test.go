@@ -115,14 +115,14 @@ func TestFlagsOfAnEarlierReleaseOnlyCountUntilARunIsRemembered(t *testing.T) {
 func TestRememberedRecordOutlastsChecks(t *testing.T) {
 	site := newCheckout(t)
 	run := site.result(renewed(), site.command("renew"))
-	run.Remember(procedure.Record{}.With(site.withHook("renew")))
+	run.Remember(procedure.Record{}.With(site.renewalWithHook()))
 	site.save(run)
 	check := site.result(found(true, 300), site.command("check"))
 	require.NoError(t, site.store.SaveCheck(check, nil, false))
 
 	record, mayBeMoved := site.store.Procedures(check, nil)
 	require.Len(t, record.Procedures, 1)
-	assert.Equal(t, site.withHook("renew").Files, record.Procedures[0].Files)
+	assert.Equal(t, site.renewalWithHook().Files, record.Procedures[0].Files)
 	assert.False(t, mayBeMoved)
 }
 
@@ -131,7 +131,7 @@ func TestUnknownClusterMayBeAMovedOneWithHooks(t *testing.T) {
 		site := newCheckout(t)
 		renewal := procedure.Procedure{Playbook: "renew"}
 		if hasHook {
-			renewal = site.withHook("renew")
+			renewal = site.renewalWithHook()
 		}
 		site.save(site.remembering(300, procedure.Record{}.With(renewal)))
 		unknown := Failed(&engine.Invocation{Inventory: site.write("other.yaml", "")}, "no route to host", site.now)
@@ -148,7 +148,7 @@ func TestUnknownClusterMayBeAMovedOneWithHooks(t *testing.T) {
 
 func TestNewCheckoutIsAdvisedWithItsOwnFiles(t *testing.T) {
 	old, moved := newCheckout(t), newCheckout(t)
-	stored := moved.remembering(20, procedure.Record{}.With(old.withHook("renew")))
+	stored := moved.remembering(20, procedure.Record{}.With(old.renewalWithHook()))
 	moved.save(stored)
 
 	record, _ := moved.store.Procedures(stored, nil)
@@ -163,7 +163,7 @@ func TestNewerProcedureOfAFleetWins(t *testing.T) {
 		byHand.memory.Advised = map[string]procedure.Settings{"renew": {}}
 		site.save(byHand)
 
-		rollout := site.remembering(300, procedure.Record{}.With(site.withHook("renew")))
+		rollout := site.remembering(300, procedure.Record{}.With(site.renewalWithHook()))
 		rollout.Given, rollout.memory.Fleet = "prod", []string{site.write("fleet.yaml", "version: 1\n")}
 		if !isNewer {
 			rollout.memory.Site.AsOf = now
@@ -196,8 +196,8 @@ func TestOverlaysOfAFleetAreThoseOfTheLastCommand(t *testing.T) {
 
 func TestSettingsWithWhichTheStatusAdvisesAPlaybook(t *testing.T) {
 	site := newCheckout(t)
-	hook := site.withHook("renew").Settings
-	record := procedure.Record{}.With(site.withHook("renew"))
+	hook := site.renewalWithHook().Settings
+	record := procedure.Record{}.With(site.renewalWithHook())
 	type advised = map[string]procedure.Settings
 	for name, tc := range map[string]struct {
 		record   procedure.Record

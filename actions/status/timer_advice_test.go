@@ -20,7 +20,7 @@ func (c checkout) textWithoutTimer() string {
 
 func TestTimerIsSuggestedWithTheSitesHook(t *testing.T) {
 	site := newCheckout(t)
-	site.save(site.remembering(300, procedure.Record{}.With(site.withHook("renew"))))
+	site.save(site.remembering(300, procedure.Record{}.With(site.renewalWithHook())))
 	assert.Regexp(t, "install-timer .*-i prod.yaml -f hook.yaml", site.textWithoutTimer())
 
 	require.NoError(t, os.Remove(site.path("prod.yaml")))
@@ -37,7 +37,7 @@ func TestNoTimerIsSuggestedThatWouldRenewEveryNight(t *testing.T) {
 
 func TestNoTimerIsSuggestedWithATicket(t *testing.T) {
 	site := newCheckout(t)
-	renewal := site.withHook("renew")
+	renewal := site.renewalWithHook()
 	renewal.Set, renewal.ForGates = []string{"target=CHG-1"}, []string{"target=CHG-1"}
 	site.save(site.remembering(300, procedure.Record{}.With(renewal)))
 	assert.Contains(t, site.textWithoutTimer(), "it could not repeat target=REDACTED")
