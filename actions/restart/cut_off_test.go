@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/inrun/inruntest"
+	"certbook/actions/kube/cri"
+	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
@@ -71,4 +73,26 @@ func TestAForcedRestartGoesOnWithTheComponentsThatAreLeft(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, last.Done, 2)
 	})
+}
+
+func TestWhichContainersCountAsStoppedBeforeACut(t *testing.T) {
+	const scheduler = "kube-scheduler"
+	begun := []engine.Change{{Subject: scheduler, Before: map[string]string{"container": "old"}}}
+	running := func(id string) node.Listing { return node.Listing{cri.UnitProcess(scheduler, id, time.Time{})} }
+	for name, c := range map[string]struct {
+		running   node.Listing
+		cut       engine.Action // It is nil for a resumed run.
+		isStopped bool
+	}{
+		"the old container still runs": {running("old"), &RestartContainer{}, false},
+		"a new one runs":               {running("new"), &RestartContainer{}, true},
+		"the new one is still to come": {nil, &RestartContainer{}, true},
+		"a resume finds a new one":     {running("new"), nil, true},
+		"a resume has to start it":     {nil, nil, false},
+	} {
+		var fresh RestartContainer
+		stopped := fresh.stoppedBeforeCut(inruntest.AfterCut(hosttest.NewFake(), begun, c.cut), c.running)
+		require.Equal(t, c.isStopped, len(stopped) > 0, name)
+		require.Equal(t, c.isStopped, fresh.restarted[scheduler] == "old", name)
+	}
 }
