@@ -1,0 +1,124 @@
+package engine_test
+
+import (
+	"context"
+	"testing"
+
+	"certbook/engine"
+	"certbook/internal/contract"
+
+	"github.com/stretchr/testify/require"
+)
+
+// exitUnseen lets the next command of a name on m1 exit with a code while its connection is lost.
+func (f *flakyNetwork) exitUnseen(command string, code int) {
+	f.hook["m1 "+command] = func(ctx context.Context) error {
+		delete(f.hook, "m1 "+command)
+		once, _ := contract.OnceOf(ctx)
+		f.codes[once.ID] = code
+		f.lose("m1")
+		return errCutOff
+	}
+}
+
+// printedOutputs has the tag with which run-command marks what its command has printed.
+type printedOutputs struct {
+	Have string `expr:"have" secret:"true"`
+}
+
+func TestAnExitCodeIsNotEnoughIfTheOutputIsRead(t *testing.T) {
+	const (
+		command   = "{id: it, action: once, with: {key: it}}"
+		withUntil = "{id: it, action: once, with: {key: it}, retry: {attempts: 2, until: steps.it.changed}}"
+	)
+	for name, c := range map[string]struct {
+		steps    []string
+		isEnough bool
+	}{
+		"nothing reads it":         {[]string{command}, true},
+		"a step reads its status":  {[]string{command, "{id: l, action: look, when: steps.it.changed}"}, true},
+		"a step reads its output":  {[]string{command, "{id: l, action: look, when: steps.it.have == ''}"}, false},
+		"the command has an until": {[]string{withUntil}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFlakyNetwork()
+			f.actions["once"] = engine.Spec{New: f.actions["once"].New, Outputs: printedOutputs{}}
+			f.exitUnseen("say it", 0)
+			rep := f.run(t, playOf(c.steps...))
+			require.Equal(t, 1, f.count("m1 say it"))
+			if c.isEnough {
+				require.NoError(t, rep.Err)
+				require.Contains(t, rep.Steps["m1"][0].Warnings[0], "its output is missing")
+			} else {
+				require.ErrorContains(t, rep.Err, "its result is unknown")
+				require.True(t, f.kind(engine.StepFailed)[0].Ended)
+			}
+		})
+	}
+}
+
+func TestARetryDoesNotGetTheExitCodeOfAnEarlierAttempt(t *testing.T) {
+	f := newFlakyNetwork()
+	f.exitUnseen("say it", 7)
+	require.NoError(t, f.run(t, playOf("{id: it, action: once, with: {key: it}, retry: {attempts: 2}}")).Err)
+	require.Equal(t, 2, f.count("m1 say it"))
+}
+
+func TestTheQuestionForAnExitCodeIsRepeated(t *testing.T) {
+	f := newFlakyNetwork()
+	f.exitUnseen("say it", 0)
+	f.cut("m1", "exit code", 1)
+	require.NoError(t, f.run(t, playOf("{id: it, action: once, with: {key: it}}")).Err)
+	require.Equal(t, 1, f.count("m1 say it"))
+	require.Equal(t, 2, f.count("m1 reconnect"))
+}
+
+// reloadingAction is a putAction that runs two commands before its change, each of which must run only once.
+type reloadingAction struct {
+	putAction
+	Stdin string `yaml:"stdin"`
+}
+
+func (a *reloadingAction) Apply(ctx context.Context, h engine.Host) error {
+	for _, unit := range []string{"first", "second"} {
+		reload := engine.Command{Argv: []string{"reload", unit}, Stdin: []byte(a.Stdin)}
+		if _, err := h.Exec(contract.WithOnce(ctx, contract.Once{}), reload); err != nil {
+			return err
+		}
+	}
+	return a.putAction.Apply(ctx, h)
+}
+
+func TestARepeatedStepOnlyRunsTheCommandsThatHaveNotEnded(t *testing.T) {
+	for name, c := range map[string]struct {
+		stdin, failure string
+		cut            func(*flakyNetwork)
+		secondStarts   int
+	}{
+		"both were seen to end":    {cut: func(f *flakyNetwork) { f.cut("m1", "set a", 1) }, secondStarts: 1},
+		"the second has succeeded": {cut: func(f *flakyNetwork) { f.exitUnseen("reload second", 0) }, secondStarts: 1},
+		"the second was ended":     {cut: func(f *flakyNetwork) { f.cut("m1", "reload second", 1) }, secondStarts: 2},
+		"the second is ended twice": {
+			cut:          func(f *flakyNetwork) { f.cut("m1", "reload second", 2) },
+			secondStarts: 2, failure: "may not be safe to repeat",
+		},
+		"the second may have lacked its input": {
+			stdin: "text", cut: func(f *flakyNetwork) { f.exitUnseen("reload second", 0) },
+			secondStarts: 1, failure: "its result is unknown",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFlakyNetwork()
+			f.actions["put"] = engine.Spec{New: func(engine.Workspace) engine.Action { return &reloadingAction{} }}
+			c.cut(f)
+			rep := f.run(t, playOf("{id: a, action: put, with: {key: a, stdin: '"+c.stdin+"'}}"))
+			if c.failure == "" {
+				require.NoError(t, rep.Err)
+			} else {
+				require.ErrorContains(t, rep.Err, c.failure)
+			}
+			require.Equal(t, 1, f.count("m1 reload first"))
+			require.Equal(t, c.secondStarts, f.count("m1 reload second"))
+		})
+	}
+}
