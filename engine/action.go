@@ -24,6 +24,7 @@ import (
 //
 // A duration for which the action waits has the tag waits, with how often it may do so in one try. The default timeout
 // of the step grows by that much. An action that waits once for each item of a list names a generous number.
+// If such an argument is called within, the step also waits that long for a host whose connection was lost.
 //
 // This file names every optional interface that the engine asks for. Those for Certbook's own actions are declared in
 // the package internal/contract. A misspelled method would never be called, so an action asserts its interfaces.

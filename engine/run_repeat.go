@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"reflect"
 	"time"
 
 	"certbook/engine/internal/resume"
 	"certbook/internal/contract"
-	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -206,13 +204,10 @@ func (s *stepRun) awaitMachines(ctx context.Context) error {
 
 // patience returns how long the step waits for a lost host: ssh.reconnect, or its argument within if that is longer.
 func (s *stepRun) patience(h *hostState) time.Duration {
-	var within schema.Duration
-	if s.action != nil && !s.step.isCommand() {
-		if field := reflect.Indirect(reflect.ValueOf(argumentsOf(s.action))).FieldByName("Within"); field.IsValid() {
-			within, _ = reflect.TypeAssert[schema.Duration](field)
-		}
+	if s.step.isCommand() {
+		return s.reconnectTime(h)
 	}
-	return max(s.reconnectTime(h), within.Std())
+	return max(s.reconnectTime(h), waitsOf(s.action)["within"].each)
 }
 
 // leavesFilesHalfDone reports whether a cut may leave something of the step that its Check does not see.

@@ -172,17 +172,33 @@ func (s *stepRun) timeout(action Action) time.Duration {
 
 // longestWait returns how long an action may wait because of its written arguments; see the tag waits of [Action].
 func longestWait(action Action, written schema.Arguments) time.Duration {
-	if action == nil || len(written) == 0 {
-		return 0
-	}
 	sum := 0.0
-	for field, value := range reflect.Indirect(reflect.ValueOf(argumentsOf(action))).Fields() {
-		if _, isWritten := written[field.Tag.Get("yaml")]; isWritten && field.Tag.Get("waits") != "" {
-			times, _ := strconv.Atoi(field.Tag.Get("waits"))
-			sum += float64(times) * float64(value.Int())
+	for name, wait := range waitsOf(action) {
+		if _, isWritten := written[name]; isWritten {
+			sum += float64(wait.times) * float64(wait.each)
 		}
 	}
 	return time.Duration(min(sum, float64(longestTimeout)))
+}
+
+// waitArgument is an argument with the tag waits.
+type waitArgument struct {
+	each  time.Duration // This is the value of the argument.
+	times int           // The action may wait this often in one try.
+}
+
+// waitsOf returns the arguments of an action that have the tag waits, by their names in a playbook. action may be nil.
+func waitsOf(action Action) map[string]waitArgument {
+	if action == nil {
+		return nil
+	}
+	waits := map[string]waitArgument{}
+	for field, value := range reflect.Indirect(reflect.ValueOf(argumentsOf(action))).Fields() {
+		if times, err := strconv.Atoi(field.Tag.Get("waits")); err == nil {
+			waits[field.Tag.Get("yaml")] = waitArgument{each: time.Duration(value.Int()), times: times}
+		}
+	}
+	return waits
 }
 
 // withTimeout returns the context for one try of the step.
