@@ -9,6 +9,7 @@ import (
 	"unique"
 
 	"certbook/engine/language"
+	"certbook/internal/reads"
 	"certbook/schema"
 
 	"github.com/expr-lang/expr/types"
@@ -354,28 +355,26 @@ func (b *builder) isSentAsBoolean(name string) bool {
 	if declared.Type != "" || declared.HasDefault() && declared.Default.Node.Tag != "!!bool" {
 		return false
 	}
-	sent, used := 0, 0
+	sent := 0
 	for _, step := range b.allSteps {
 		if body := step.With["body"]; body.Node != nil {
 			sent += strings.Count(body.String(), `"${vars.`+name+`}"`)
 		}
 	}
-	for _, use := range variableUse.FindAllStringSubmatch(b.textOfExpressions(), -1) {
-		if use[1] == name {
-			used++
-		}
-	}
-	return sent > 0 && sent == used
+	return sent > 0 && sent == b.countReads(name)
 }
 
-// textOfExpressions returns all values of the playbook that may have expressions, as one text.
-func (b *builder) textOfExpressions() string {
-	var text strings.Builder
-	fmt.Fprintln(&text, defaultsOf(b.playbook))
-	for _, step := range b.allSteps {
-		fmt.Fprintln(&text, step.When, step.With, step.Each, step.Retry)
+// countReads returns how often the steps and the defaults of the playbook read a variable.
+func (b *builder) countReads(variable string) int {
+	var names reads.Names
+	for _, value := range defaultsOf(b.playbook) {
+		names = append(names, reads.InValue(value)...)
 	}
-	return text.String()
+	for _, step := range b.allSteps {
+		names = append(names, reads.Of(step, reads.AllKeys)...)
+	}
+	isOther := func(name string) bool { return name != variable }
+	return len(slices.DeleteFunc(names.FieldsOf("vars"), isOther))
 }
 
 // booleanVariables returns the variables that the playbook's expressions use as true or false.

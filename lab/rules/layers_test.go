@@ -20,6 +20,9 @@ func within(pkg string, dirs ...string) bool {
 // layer returns the height of a package. The lab and the examples are above the product.
 func layer(pkg string) int {
 	top, _, _ := strings.Cut(pkg, "/")
+	if pkg == "internal/reads" { // It is a part of the engine. Below engine/internal, playbooks could not import it.
+		top = "engine"
+	}
 	if i := slices.Index(layers, top); i >= 0 {
 		return i
 	}
@@ -97,7 +100,7 @@ func TestImports(t *testing.T) {
 	for from, to := range map[string]string{
 		"schema/new": "engine", "engine/report": "actions/kube", "playbooks/launch": "cmd/certbook/advice", "cmd/certbook": "lab/cluster",
 		"actions/renew": "actions/node/nodetest", "engine": "engine/system", "actions/kube/cri": "engine",
-		"lab/sequences/internal/judge": "actions/kube",
+		"lab/sequences/internal/judge": "actions/kube", "schema": "internal/reads", "internal/reads": "actions",
 
 		"actions/internal/model/pki":    "actions/internal/hostio/signer",
 		"actions/internal/model/trust":  "actions/node",

@@ -1,12 +1,12 @@
 package doubts
 
 import (
-	"fmt"
 	"iter"
 	"slices"
 	"strings"
 
 	"certbook/engine/language"
+	"certbook/internal/reads"
 	"certbook/schema"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
@@ -24,7 +24,6 @@ var (
 
 	wholeVariable = lazy.Regexp(`^\$\{ *vars\.(\w+) *\}$`)
 	wholeAnswer   = lazy.Regexp(`^ *(?:trim\()?steps\.(\w+)\.(stdout|body)\)? *$`)
-	itemField     = lazy.Regexp(`\bitem\??\.(\w+)`)
 )
 
 // scalars yields the scalars in a value, without the keys of mappings.
@@ -129,10 +128,7 @@ func (c Checker) items(each schema.Value) {
 
 // itemKeys warns of a misspelled key of an item. The step would use the default of the key that it reads.
 func (c Checker) itemKeys(each schema.Value) {
-	var read []string
-	for _, match := range itemField().FindAllStringSubmatch(fmt.Sprint(c.step.When, c.step.With), -1) {
-		read = append(read, match[1])
-	}
+	read := reads.Of(c.step, reads.When|reads.With).FieldsOf(language.Item)
 	for _, item := range each.Items() {
 		mapping, _ := item.Plain().(map[string]any)
 		for key := range mapping {

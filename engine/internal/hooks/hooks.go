@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"certbook/engine/language"
+	"certbook/internal/reads"
 	"certbook/schema"
 	"certbook/schema/lazy"
 )
@@ -199,7 +200,8 @@ func (e *expander) adaptToPlace(step schema.Step, place string) schema.Step {
 	if e.needsBackup(step) {
 		condition += " && " + language.Change + `.backup != ""`
 	}
-	if (schema.Place{Name: place}).Precedes() && readsBackup().MatchString(fmt.Sprint(step.When, step.With, step.Each)) {
+	readsBackup := reads.Of(step, reads.When|reads.With|reads.Each).Has(language.Change, "backup")
+	if readsBackup && (schema.Place{Name: place}).Precedes() {
 		e.errs.Add(step.ID.Pos, "change.backup is not known at %s, because the backup comes later; use it at after_host", place)
 	}
 	step.When = schema.Text{Value: condition, Pos: step.ID.Pos}.And(step.When)
@@ -217,20 +219,13 @@ func (e *expander) adaptToPlace(step schema.Step, place string) schema.Step {
 	return step
 }
 
-var (
-	readsBackup    = lazy.Regexp(`\bchange\??\.backup\b`)
-	comparesBackup = lazy.Regexp(`\bchange\??\.backup\s*[=!]=`)
-)
-
 // needsBackup reports whether a step would work on an empty path where no backup was made, as at some places of
 // restore-ca. Its failure would roll a repair back, so it is skipped there. A step that only judges or asks is never
 // skipped, and neither is one that tests for the backup itself.
 func (e *expander) needsBackup(step schema.Step) bool {
-	arguments := fmt.Sprint(step.With, step.Each)
-	if !readsBackup().MatchString(arguments) || comparesBackup().MatchString(fmt.Sprint(step.When, arguments)) {
-		return false
-	}
-	return e.actionOf(step.Action.Value).Acts
+	worksOnBackup := reads.Of(step, reads.With|reads.Each).Has(language.Change, "backup")
+	testsForBackup := reads.Of(step, reads.When|reads.With|reads.Each).Compares(language.Change, "backup")
+	return worksOnBackup && !testsForBackup && e.actionOf(step.Action.Value).Acts
 }
 
 // isEmergency reports whether the playbook says at before_run that each of its runs is an emergency, as recover does.
@@ -259,8 +254,10 @@ func (e *expander) stepsAt(place string) []schema.Step {
 	return steps
 }
 
-// dependsOnPlace matches the expressions that may have another value at another place.
-var dependsOnPlace = lazy.Regexp(`\b(steps|change|hosts?)\??[.\[]|\bgather\w*\(`)
+// dependsOnPlace reports whether a step reads something that may have another value at another place.
+func dependsOnPlace(step schema.Step) bool {
+	return reads.Of(step, reads.When|reads.With|reads.Each).HasRoot("steps", language.Change, "host", "hosts")
+}
 
 // earlyWindows returns copies of the steps at before_host that may postpone the run, such as a maintenance window,
 // if they can already run at before_run. Without these copies, a closed window would not prevent what a playbook
@@ -269,7 +266,7 @@ func (e *expander) earlyWindows() []schema.Step {
 	var windows []schema.Step
 	for _, step := range e.stepsAt(schema.BeforeHost) {
 		mayPostpone := e.actionOf(step.Action.Value).Postpones && step.Off == ""
-		if mayPostpone && !dependsOnPlace().MatchString(fmt.Sprint(step.When, step.With, step.Each)) {
+		if mayPostpone && !dependsOnPlace(step) {
 			step.Once = true
 			windows = append(windows, step)
 		}

@@ -1,12 +1,12 @@
 package documents
 
 import (
-	"fmt"
+	"maps"
 	"slices"
 
+	"certbook/internal/reads"
 	"certbook/playbooks"
 	"certbook/schema"
-	"certbook/schema/lazy"
 )
 
 // A copy of a built-in playbook has Certbook's steps and the site's in one file. The engine must tell them apart: for
@@ -46,14 +46,10 @@ func stepsByAction(book *schema.Playbook) map[string][]*schema.Step {
 	return found
 }
 
-// stepUse matches an expression's use of another step, and captures its id.
-var stepUse = lazy.Regexp(`\b(?:steps\??\.|gather\w*\(\W+)(\w+)`)
-
 // isCopyOf reports whether a step has kept the id or the arguments of one with the same action. The steps that those
 // arguments read may have been renamed.
 func isCopyOf(original, step *schema.Step) bool {
-	arguments := func(s *schema.Step) string { return stepUse().ReplaceAllString(fmt.Sprint(s.With), "") }
-	return step.ID.Value == original.ID.Value || arguments(step) == arguments(original)
+	return step.ID.Value == original.ID.Value || maps.EqualFunc(step.With, original.With, reads.DifferOnlyInStepIDs)
 }
 
 // isGate reports whether a step can hold later steps back.

@@ -2,11 +2,12 @@ package documents
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"certbook/engine/language"
+	"certbook/internal/reads"
 	"certbook/playbooks"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -128,7 +129,7 @@ func (l *Loaded) forPlaybook(name string, cache *Cache) (*Loaded, error) {
 	if err != nil {
 		return nil, err
 	}
-	other.set = usedBy(other.textsOfSteps(nil), other.set)
+	other.set = usedBy(other.variablesReadWithout(nil), other.set)
 	return other, nil
 }
 
@@ -159,7 +160,7 @@ func (l *Loaded) without(steps []schema.Step) *Loaded {
 	for _, overlay := range l.allOverlays() {
 		all = lastWins(overlay.Vars, all)
 	}
-	readBySteps, readByOthers := usedBy(textsOfArguments(steps), all), usedBy(l.textsOfSteps(steps), all)
+	readBySteps, readByOthers := usedBy(variablesOfSteps(steps), all), usedBy(l.variablesReadWithout(steps), all)
 	withoutTheirs := func(vars map[string]schema.Value) map[string]schema.Value {
 		vars = maps.Clone(vars)
 		maps.DeleteFunc(vars, func(name string, _ schema.Value) bool {
@@ -208,12 +209,10 @@ func withDisabled(overlay schema.Overlay, steps []schema.Step) *schema.Overlay {
 	return &overlay
 }
 
-var readsBackup = lazy.Regexp(`\bchange\??\.backup\b`)
-
 // BackupNotes returns a note for each step at a place that has change.backup in its arguments.
 func (l *Loaded) BackupNotes() (notes []*schema.Diagnostic) {
 	for _, step := range l.stepsAtPlaces() {
-		if readsBackup().MatchString(fmt.Sprint(step.With, step.Each)) {
+		if reads.Of(step, reads.With|reads.Each).Has(language.Change, "backup") {
 			notes = append(notes, &schema.Diagnostic{Pos: step.ID.Pos, Message: display.Message(
 				"the step %s is skipped where no backup is made, as in a repair that only restores ca.crt, unless it compares change.backup itself, or only judges, prints or asks",
 				step.ID.Value)})
@@ -227,17 +226,9 @@ func hasStep(steps []schema.Step, step schema.Step) bool {
 	return slices.ContainsFunc(steps, func(other schema.Step) bool { return other.ID == step.ID })
 }
 
-// textsOfSteps returns the texts in which the playbook, the inventory and all steps but some name variables.
-func (l *Loaded) textsOfSteps(except []schema.Step) []string {
+// variablesReadWithout returns the variables that the playbook, the inventory and all steps but some name.
+func (l *Loaded) variablesReadWithout(except []schema.Step) []string {
 	book := withFitting(l.Playbook, l.allOverlays())
 	steps := slices.DeleteFunc(slices.Concat(book.Steps(), l.stepsAtPlaces()), func(step schema.Step) bool { return hasStep(except, step) })
-	return slices.Concat(textsOf(l.Playbook), textsOfArguments(steps), []string{string(l.Inventory.Source.Data)})
-}
-
-// textsOfArguments returns the expressions and arguments of steps.
-func textsOfArguments(steps []schema.Step) (texts []string) {
-	for _, step := range steps {
-		texts = append(texts, fmt.Sprint(step.When, step.With, step.Each, step.Retry))
-	}
-	return texts
+	return slices.Concat(variablesOfPlaybook(l.Playbook), variablesOfSteps(steps), variablesNamedIn(l.Inventory.Source))
 }

@@ -1,7 +1,6 @@
 package documents
 
 import (
-	"fmt"
 	"slices"
 
 	"certbook/schema"
@@ -10,30 +9,27 @@ import (
 
 // usesPlaces reports whether an overlay inserts steps at a place.
 func (l *Loaded) usesPlaces() bool {
-	return len(textsAtPlaces(slices.Concat(l.site, l.overlays))) > 0
+	return len(writtenAtPlaces(slices.Concat(l.site, l.overlays))) > 0
 }
 
-// textsAtPlaces returns the expressions and arguments of the steps that overlays have at places.
-func textsAtPlaces(overlays []*schema.Overlay) []string {
-	var texts []string
-	add := func(when *schema.Text, with schema.Arguments, each *schema.Items, retry *schema.Retry) {
-		texts = append(texts, fmt.Sprint(when, with, each))
-		if retry != nil {
-			texts = append(texts, fmt.Sprint(retry.Until))
-		}
-	}
+// writtenAtPlaces returns the steps that overlays have at places, and a step for each change to one of these. That step
+// has only what the change sets.
+func writtenAtPlaces(overlays []*schema.Overlay) (steps []schema.Step) {
 	for i, overlay := range overlays {
 		part := overlay.ForPlaces(overlays[:i])
 		for _, in := range part.Insert {
-			for _, step := range in.Steps {
-				add(step.When, step.With, step.Each, step.Retry)
-			}
+			steps = append(steps, in.Steps...)
 		}
 		for _, patch := range part.Steps {
-			add(patch.When.To, patch.With, patch.Each.To, patch.Retry.To)
+			steps = append(steps, schema.Step{When: patch.When.To, With: patch.With, Each: patch.Each.To, Retry: patch.Retry.To})
 		}
 	}
-	return texts
+	return steps
+}
+
+// variablesAtPlaces returns the variables that the steps of overlays at places read.
+func variablesAtPlaces(overlays []*schema.Overlay) []string {
+	return variablesOfSteps(writtenAtPlaces(overlays))
 }
 
 // describePart says that a playbook takes only a part of an overlay, or returns "" if that is all
@@ -59,7 +55,7 @@ func UsedByOverlays(playbook string, files, assignments []string) map[string]sch
 		return nil
 	}
 	var overlays []*schema.Overlay
-	var texts []string
+	var names []string
 	for _, file := range files {
 		overlay, err := ReadOverlay(file)
 		if err != nil {
@@ -68,9 +64,9 @@ func UsedByOverlays(playbook string, files, assignments []string) map[string]sch
 		overlays = append(overlays, overlay)
 		if whole, err := book.With(overlay); err == nil {
 			book = whole
-			texts = append(texts, string(overlay.Source.Data))
+			names = append(names, variablesNamedIn(overlay.Source)...)
 		}
 	}
 	set, _ := schema.ParseSet(assignments) // A run was loaded with these values.
-	return usedBy(append(texts, textsAtPlaces(overlays)...), set)
+	return usedBy(append(names, variablesAtPlaces(overlays)...), set)
 }

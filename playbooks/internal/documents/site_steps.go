@@ -1,7 +1,6 @@
 package documents
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -9,6 +8,7 @@ import (
 	"certbook/actions"
 	"certbook/engine"
 	"certbook/internal/procedure"
+	"certbook/internal/reads"
 	"certbook/schema"
 )
 
@@ -48,13 +48,13 @@ func insertedBy(in schema.Insertion) []schema.Step {
 
 func (l *Loaded) describeSteps(steps []schema.Step, hookPoint string, plan func() *engine.Plan) (described []procedure.Step) {
 	for _, step := range steps {
-		condition := fmt.Sprint(step.When)
+		inCondition := reads.Of(step, reads.When).FieldsOf("vars")
 		isThisStep := func(planned engine.HostStep) bool { return planned.Written.Action.Pos == step.Action.Pos }
-		mayBeOff := variableUse().MatchString(condition) && plan() != nil
+		mayBeOff := len(inCondition) > 0 && plan() != nil
 		described = append(described, procedure.Step{
 			ID: step.ID.Value, Action: step.Action.Value, At: hookPoint,
 			IsOff:    mayBeOff && !slices.ContainsFunc(plan().StepsOf(step.Action.Value), isThisStep),
-			Switches: slices.Sorted(maps.Keys(usedBy([]string{condition}, l.set))),
+			Switches: slices.Sorted(maps.Keys(usedBy(inCondition, l.set))),
 		})
 	}
 	return described
@@ -78,18 +78,18 @@ func (l *Loaded) SetForGates() []string {
 	}
 	maps.DeleteFunc(variables, func(_ string, value schema.Value) bool { return value.Node == nil })
 
-	var texts []string
+	var readByGates []string
 	isRead := map[string]bool{}
 	for _, step := range slices.Backward(steps) {
 		if isGuard(step) || isRead[step.ID.Value] {
-			text := fmt.Sprint(step.When, step.With, step.Each)
-			texts = append(texts, text)
-			for _, use := range stepUse().FindAllStringSubmatch(text, -1) {
-				isRead[use[1]] = true
+			names := reads.Of(step, reads.When|reads.With|reads.Each)
+			readByGates = append(readByGates, names.FieldsOf("vars")...)
+			for _, id := range names.FieldsOf("steps") {
+				isRead[id] = true
 			}
 		}
 	}
-	used := usedBy(texts, lastWins(variables, l.set))
+	used := usedBy(readByGates, lastWins(variables, l.set))
 	isUnused := func(assignment string) bool { return used[procedure.NameIn(assignment)].Node == nil }
 	return slices.DeleteFunc(slices.Clone(l.request.Set), isUnused)
 }

@@ -3,35 +3,45 @@ package documents
 import (
 	"slices"
 
+	"certbook/internal/reads"
 	"certbook/schema"
 	"certbook/schema/lazy"
 )
 
-// This file finds the variables that documents use before they are compiled, by searching their texts.
+// This file finds the variables that documents use before they are compiled.
 
-// textsOf returns the texts in which a playbook names the variables that it uses.
-func textsOf(book *schema.Playbook) []string {
-	texts := []string{string(book.Source.Data)}
-	for _, name := range controlVariables(book) {
-		texts = append(texts, "vars."+name)
+// variablesOfSteps returns the variables that the expressions of steps read.
+func variablesOfSteps(steps []schema.Step) (names []string) {
+	for _, step := range steps {
+		names = append(names, reads.Of(step, reads.AllKeys).FieldsOf("vars")...)
 	}
-	return texts
+	return names
 }
 
-// usedBy returns the variables that some texts use, and those that their values use.
-func usedBy(texts []string, vars map[string]schema.Value) map[string]schema.Value {
-	used := map[string]schema.Value{}
-	if len(vars) == 0 {
-		return used
+// variablesOfPlaybook returns the variables that a playbook names, and those that control its runs.
+func variablesOfPlaybook(book *schema.Playbook) []string {
+	return append(variablesNamedIn(book.Source), controlVariables(book)...)
+}
+
+var variableUse = lazy.Regexp(`\bvars\??\.(\w+)`)
+
+// variablesNamedIn returns the variables that stand anywhere in a document, also outside of its steps.
+func variablesNamedIn(document *schema.Source) (names []string) {
+	for _, use := range variableUse().FindAllSubmatch(document.Data, -1) {
+		names = append(names, string(use[1]))
 	}
-	for texts = slices.Clone(texts); len(texts) > 0; texts = texts[1:] {
-		for _, use := range variableUse().FindAllStringSubmatch(texts[0], -1) {
-			if v, ok := vars[use[1]]; ok && used[use[1]].Node == nil {
-				used[use[1]], texts = v, append(texts, v.String())
-			}
+	return names
+}
+
+// usedBy returns those of some variables that are named, and those that their values read.
+func usedBy(names []string, vars map[string]schema.Value) map[string]schema.Value {
+	used := map[string]schema.Value{}
+	for queue := slices.Clone(names); len(queue) > 0; queue = queue[1:] {
+		name := queue[0]
+		if value, exists := vars[name]; exists && used[name].Node == nil {
+			used[name] = value
+			queue = append(queue, reads.InValue(value).FieldsOf("vars")...)
 		}
 	}
 	return used
 }
-
-var variableUse = lazy.Regexp(`\bvars\??\.(\w+)`)

@@ -43,7 +43,7 @@ func (l *Loaded) addVars(files []string) error {
 		l.varsFiles = append(l.varsFiles, maps.Clone(overlay.Vars))
 	}
 	ofFiles := lastWins(l.varsFiles...)
-	used := usedBy(slices.Concat(textsOf(l.Playbook), textsAtPlaces(slices.Concat(l.site, l.overlays))), ofFiles)
+	used := usedBy(slices.Concat(variablesOfPlaybook(l.Playbook), variablesAtPlaces(slices.Concat(l.site, l.overlays))), ofFiles)
 	isForOtherPlaybook := func(name string, _ schema.Value) bool {
 		_, declared := l.Playbook.Vars[name]
 		return !declared && used[name].Node == nil && playbooks.Declares(name)
@@ -89,7 +89,7 @@ func (l *Loaded) Inheriting(name string, earlier *engine.Invocation) *Loaded {
 // hooks read them. Otherwise they would run with the defaults.
 func (l *Loaded) InheritingForHooks(earlier *engine.Invocation) *Loaded {
 	heir := l
-	for name := range usedBy(textsAtPlaces(slices.Concat(l.site, l.overlays)), flagVariablesOf(earlier)) {
+	for name := range usedBy(variablesAtPlaces(slices.Concat(l.site, l.overlays)), flagVariablesOf(earlier)) {
 		if more := heir.Inheriting(name, earlier); !playbooks.Declares(name) && more.Validate() == nil {
 			heir = more
 		}
