@@ -181,20 +181,21 @@ func longestWait(action Action, written schema.Arguments) time.Duration {
 	return time.Duration(min(sum, float64(longestTimeout)))
 }
 
-// waitArgument is an argument with the tag waits.
+// waitArgument is an argument that is a duration.
 type waitArgument struct {
 	each  time.Duration // This is the value of the argument.
-	times int           // The action may wait this often in one try.
+	times int           // The action may wait this often in one try, as the tag waits says.
 }
 
-// waitsOf returns the arguments of an action that have the tag waits, by their names in a playbook. action may be nil.
+// waitsOf returns the durations among the arguments of an action, by their names in a playbook. action may be nil.
 func waitsOf(action Action) map[string]waitArgument {
 	if action == nil {
 		return nil
 	}
 	waits := map[string]waitArgument{}
 	for field, value := range reflect.Indirect(reflect.ValueOf(argumentsOf(action))).Fields() {
-		if times, err := strconv.Atoi(field.Tag.Get("waits")); err == nil {
+		if field.Type == reflect.TypeFor[schema.Duration]() {
+			times, _ := strconv.Atoi(field.Tag.Get("waits")) // It is 0 without the tag.
 			waits[field.Tag.Get("yaml")] = waitArgument{each: time.Duration(value.Int()), times: times}
 		}
 	}
