@@ -22,11 +22,16 @@ func (s Store) Procedures(seen Cluster, runs history.Runs) (record procedure.Rec
 	stored, _ := s.records() // 'certbook status' names the files that cannot be read.
 	known, others := stored.take(seen)
 	known.visit.formerKeys = seen.Keys()
+	isStored := len(others) < len(stored)
+	if !isStored { // Its first run may have been killed, with an inventory that has been moved since.
+		logged, _ := oneForEach(stored.onlyLogged(runs)).take(seen)
+		known.visit.formerKeys = union(seen.Keys(), logged.Keys()...)
+	}
 	record = s.withFleets(known.proceduresAfter(runs), seen).SeenFrom(seen.Inventory, procedure.ReadFile)
 	hasSteps := func(c Cluster) bool {
 		return slices.ContainsFunc(c.memory.Site.Procedures, procedure.Procedure.HasSteps)
 	}
-	return record, len(others) == len(stored) && slices.ContainsFunc(others, hasSteps)
+	return record, !isStored && slices.ContainsFunc(others, hasSteps)
 }
 
 // Remember gives the result of a run what [Store.Procedures] is to return once that result is saved.

@@ -156,6 +156,22 @@ func TestNewCheckoutIsAdvisedWithItsOwnFiles(t *testing.T) {
 	assert.Equal(t, []string{moved.path("hook.yaml")}, moved.status().settingsFor("renew").Overlays)
 }
 
+func TestFirstRunThatStoredNothingIsFoundFromAMovedCheckout(t *testing.T) {
+	old, moved := newCheckout(t), newCheckout(t)
+	killed, rollback := old.command("renew", "hook.yaml"), moved.command("rollback")
+	killed.Cluster, rollback.Cluster = "prod", "prod"
+	runs := history.Runs{replacingRun(t, old.now, killed)}
+	require.NoError(t, os.RemoveAll(old.dir))
+
+	record, _ := moved.store.Procedures(moved.result(found(false, 20), rollback), runs)
+	renewal, _ := record.Of("renew")
+	assert.Equal(t, []string{moved.path("hook.yaml")}, renewal.Overlays)
+
+	rollback.Cluster = "staging"
+	record, _ = moved.store.Procedures(moved.result(found(false, 20), rollback), runs)
+	assert.Empty(t, record.Procedures)
+}
+
 func TestNewerProcedureOfAFleetWins(t *testing.T) {
 	for name, isNewer := range map[string]bool{"the rollout came last": true, "the run by hand came last": false} {
 		site := newCheckout(t)
