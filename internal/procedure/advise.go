@@ -40,7 +40,7 @@ func (r Record) completed(playbook string, typed Settings, today Today) Settings
 			p.Copy = ""
 			p.Settings = today.Fit(playbook, p)
 		}
-		advised = p.hidingTickets().With(advised)
+		advised = today.hidingTickets(p).With(advised)
 	}
 	ofFleet := today.Fit(playbook, Procedure{Settings: Settings{Overlays: except(today.Fleet, today.Disk.lacks)}})
 	return ofFleet.With(advised)
@@ -195,14 +195,19 @@ func (r Record) BeginsRotation(playbook string) bool {
 }
 
 // hidingTickets returns the settings without the values that a gate has read for work that is finished. Like the values
-// that were never stored, a person has to give them again.
-func (p Procedure) hidingTickets() Settings {
+// that were never stored, a person has to give them again. The arguments of a maintenance window are times and no
+// tickets, so a person only has to review them.
+func (t Today) hidingTickets(p Procedure) Settings {
+	permanent, _ := t.permanent()
+	isOfWindow := among(readByWindows(t.Disk.documents(append(permanent, p.Paths()...))))
+	isUsedUp := func(assignment string) bool { return p.IsFinished && slices.Contains(p.ForGates, assignment) }
 	p.Set = mapped(p.Set, func(assignment string) string {
-		if p.IsFinished && slices.Contains(p.ForGates, assignment) {
+		if isUsedUp(assignment) && !isOfWindow(NameIn(assignment)) {
 			return NameIn(assignment) + "=REDACTED"
 		}
 		return assignment
 	})
-	p.Outdated = append(only(p.Outdated, among(append(p.Paths(), p.Set...))), only(p.Set, setflag.IsRedacted)...)
+	needsReview := func(assignment string) bool { return isUsedUp(assignment) || setflag.IsRedacted(assignment) }
+	p.Outdated = append(only(p.Outdated, among(append(p.Paths(), p.Set...))), only(p.Set, needsReview)...)
 	return p.Settings
 }

@@ -27,6 +27,8 @@ func TestWhatAdviceTakes(t *testing.T) {
 		{last: "window", typed: "twin", want: "twin", unused: "window"},
 		{last: "window", typed: "staging", gone: "/a/window", want: "staging", unused: "window (not found)"},
 		{last: "ticket change=CHG1", want: "ticket change=REDACTED", review: "change=REDACTED"},
+		{last: "zoned zone=UTC change=CHG1", want: "zoned zone=UTC change=REDACTED", review: "zone=UTC change=REDACTED"},
+		{last: "zone=UTC", inventory: "overlays: [zoned]", want: "zone=UTC", review: "zone=UTC"},
 		{last: "ticket change=CHG1", typed: "change=CHG2", want: "ticket change=CHG2"},
 		{last: "ticket change.vars", want: "ticket change.vars", review: "change.vars"},
 		{last: "smoke both.vars", want: "smoke both.vars", review: "both.vars"},

@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/internal/reads"
+	"certbook/schema"
+
 	"gopkg.in/yaml.v3"
 )
 
@@ -114,8 +117,26 @@ func (d document) definitionOf(id string) string {
 	if i < 0 {
 		return ""
 	}
-	definition := fmt.Sprint(steps[i])
-	return fmt.Sprint(definition, d.Vars.except(func(name string) bool { return !reads(definition, name) }))
+	isRead := among(steps[i].variables(reads.When | reads.With))
+	return fmt.Sprint(steps[i], d.Vars.except(func(name string) bool { return !isRead(name) }))
+}
+
+// variables returns those that the condition or the arguments of the step read.
+func (s writtenStep) variables(keys reads.Keys) []string {
+	var arguments yaml.Node
+	_ = arguments.Encode(s.With) // They were decoded from YAML.
+	step := schema.Step{When: &schema.Text{Value: s.When}, With: schema.Arguments{"": {Node: &arguments}}}
+	return reads.Of(step, keys).FieldsOf("vars")
+}
+
+// readByWindows returns the variables in the arguments of the maintenance windows that some documents add.
+func readByWindows(docs []document) (variables []string) {
+	for _, step := range slices.Concat(mapped(docs, document.addedSteps)...) {
+		if step.Action == "maintenance-window" {
+			variables = append(variables, step.variables(reads.With)...)
+		}
+	}
+	return variables
 }
 
 // clashesWith reports whether two documents add steps with the same id, so that no command can have both.
@@ -157,16 +178,13 @@ func (s writtenStep) isAddedBy(docs []document) bool {
 	return slices.ContainsFunc(docs, func(d document) bool { return d.adds(s.ID) })
 }
 
-// reads reports whether an expression in a text reads a variable.
-func reads(text, variable string) bool {
-	found, _ := regexp.MatchString(`\bvars\W{1,4}`+regexp.QuoteMeta(variable)+`\b`, text) // The name is quoted.
-	return found
-}
-
-// readBy returns the function that tells whether any of some documents reads a variable.
+// readBy returns the function that tells whether any of some documents reads a variable, in a step or anywhere else.
 func readBy(docs []document) func(variable string) bool {
 	text := strings.Join(mapped(docs, func(d document) string { return d.text }), "\n")
-	return func(variable string) bool { return reads(text, variable) }
+	return func(variable string) bool {
+		found, _ := regexp.MatchString(`\bvars\W{1,4}`+regexp.QuoteMeta(variable)+`\b`, text) // The name is quoted.
+		return found
+	}
 }
 
 // variablesOf returns what some documents set. The last one wins.

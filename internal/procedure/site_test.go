@@ -12,6 +12,7 @@ var files = map[string]string{
 	"window":    inserting("{id: window, action: maintenance-window, with: {open: [sun]}}", ""),
 	"twin":      inserting(`{action: maintenance-window, id: window, with: {open: ["sun"]}}`, ""),
 	"staging":   inserting("{id: window, action: maintenance-window, with: {open: [mon-sun]}}", ""),
+	"zoned":     inserting(`{id: window, action: maintenance-window, when: vars.change == "", with: {zone: "${vars.zone}"}}`, ""),
 	"freeze":    inserting("{id: freeze, action: postpone, when: vars.frozen}", "vars: {frozen: true}"),
 	"ticket":    inserting("{id: ticket, action: assert, with: {that: vars.change, attention: true}}", ""),
 	"smoke":     inserting("{id: smoke, action: run-command, with: {argv: [vars.url, vars.stage, vars.validity]}}", ""),
@@ -77,7 +78,7 @@ func shown(lists ...[]string) string {
 // renewal returns the procedure of a finished renewal.
 func renewal(dir, line string) Procedure {
 	p := Procedure{Playbook: "renew", Inventory: dir + "/inventory", Settings: flags(dir, line), IsFinished: true}
-	p.ForGates = only(p.Set, among([]string{"change=CHG1", "frozen=false"}))
+	p.ForGates = only(p.Set, among([]string{"change=CHG1", "frozen=false", "zone=UTC"}))
 	for _, path := range p.Overlays {
 		steps := mapped(site(dir, "").Disk.document(path).addedSteps(), func(s writtenStep) Step { return Step{ID: s.ID, At: "before_run"} })
 		p.Files = append(p.Files, File{Path: path, Name: filepath.Base(path), Steps: steps})

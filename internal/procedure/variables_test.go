@@ -41,6 +41,6 @@ func TestOnlyAWholeNameIsRead(t *testing.T) {
 	for text, want := range map[string]bool{
 		"vars.url": true, `vars["url"]`: true, "vars?.url": true, "vars.urls": false, "hostvars.url": false, "url": false,
 	} {
-		assert.Equal(t, want, reads(text, "url"), text)
+		assert.Equal(t, want, readBy([]document{{text: text}})("url"), text)
 	}
 }

@@ -48,7 +48,7 @@ func (w Work) Repeated(today Today) (_ Settings, gone []string) {
 	if gone = only(s.Paths(), today.Disk.lacks); len(gone) > 0 {
 		s = today.dropping(s, gone...)
 	}
-	return Procedure{Settings: s}.hidingTickets(), gone
+	return today.hidingTickets(Procedure{Settings: s}), gone
 }
 
 // IsRoutine reports whether the work only renews or restores what a check finds due or damaged.

@@ -12,6 +12,10 @@ import (
 // layers are the directories of the product, from the bottom.
 var layers = []string{"internal", "schema", "engine", "actions", "playbooks", "cmd"}
 
+// sharedByLayers has the real layer of some packages in internal. Below the directory of that layer, Go would hide them
+// from the higher layers.
+var sharedByLayers = map[string]string{"internal/reads": "engine", "internal/procedure": "actions"}
+
 // within reports whether a package is one of some directories, or below one.
 func within(pkg string, dirs ...string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(pkg+"/", dir+"/") })
@@ -20,8 +24,8 @@ func within(pkg string, dirs ...string) bool {
 // layer returns the height of a package. The lab and the examples are above the product.
 func layer(pkg string) int {
 	top, _, _ := strings.Cut(pkg, "/")
-	if pkg == "internal/reads" { // It is a part of the engine. Below engine/internal, playbooks could not import it.
-		top = "engine"
+	if higher, isHigher := sharedByLayers[pkg]; isHigher {
+		top = higher
 	}
 	if i := slices.Index(layers, top); i >= 0 {
 		return i
@@ -101,6 +105,7 @@ func TestImports(t *testing.T) {
 		"schema/new": "engine", "engine/report": "actions/kube", "playbooks/launch": "cmd/certbook/advice", "cmd/certbook": "lab/cluster",
 		"actions/renew": "actions/node/nodetest", "engine": "engine/system", "actions/kube/cri": "engine",
 		"lab/sequences/internal/judge": "actions/kube", "schema": "internal/reads", "internal/reads": "actions",
+		"engine/history": "internal/procedure",
 
 		"actions/internal/model/pki":    "actions/internal/hostio/signer",
 		"actions/internal/model/trust":  "actions/node",
