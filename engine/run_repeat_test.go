@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"testing"
@@ -353,4 +354,17 @@ func TestAStepThatReadsALostHost(t *testing.T) {
 			require.False(t, f.kind(engine.StepFailed)[0].Lost, "the step has not lost its own host")
 		})
 	}
+}
+
+func TestARequestToAnotherHostIsGivenUpAfterFiveCuts(t *testing.T) {
+	f := newFlakyNetwork()
+	var failure error
+	f.actions["probe"] = checkFunc(func(ctx context.Context, p engine.Probe) (engine.Result, error) {
+		_, err := viewOf(p).OtherHost(ctx, "m2").ReadFiles(ctx, "/a")
+		failure = cmp.Or(failure, err)
+		return engine.Result{}, nil
+	}).spec()
+	f.cut("m2", "ReadFiles", 5)
+	f.run(t, probesM2)
+	require.Error(t, failure, "a sixth request would have succeeded")
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"certbook/actions/certs"
+	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/schema/advice"
 )
@@ -87,4 +89,30 @@ func TestRepairIsWarnedOfTheGatesThatItsRunsLack(t *testing.T) {
 	resume.Advice, run.Advice = advice.Resume("R"), advice.Run("renew")
 	new(repair).warnOfLacking([]proposal{resume, run})
 	assert.Contains(t, notices.String(), "lacks gates or hooks")
+}
+
+func TestWhichChecksAddTheirClusterToTheStatus(t *testing.T) {
+	for name, c := range map[string]struct{ hasReadHost, isOfFleet, hasOverlayOfFleet, isAdded bool }{
+		"a plain check":                    {hasReadHost: true, isAdded: true},
+		"a check that has read no host":    {},
+		"a fleet's check":                  {hasReadHost: true, isOfFleet: true},
+		"a fleet's check with its overlay": {hasReadHost: true, isOfFleet: true, hasOverlayOfFleet: true, isAdded: true},
+	} {
+		o := siteFiles(t, "", ticketGate)
+		o.AnyVariables = c.isOfFleet
+		if c.hasOverlayOfFleet {
+			o.SiteOverlays = o.Overlays
+		}
+		o.Overlays = nil
+		job := loadOffline(t, o, "check")
+		report := &engine.Report{Outcome: engine.OutcomeOK, Order: []string{"m1"}, Hosts: map[string]*engine.HostReport{"m1": {}}}
+		if c.hasReadHost {
+			expiry := certs.Expiry{Node: "m1", Certificates: []certs.Certificate{{Name: "apiserver", State: "ok"}}}
+			report.Steps = map[string][]*engine.StepReport{"m1": {{ID: "expiry", Status: engine.StatusOK, Outputs: expiry}}}
+		}
+		job.Diagnose(&Result{Report: report, Origin: job.origin})
+
+		clusters, _ := status.In(o.RunDir).All()
+		assert.Equal(t, c.isAdded, len(clusters) > 0, name)
+	}
 }

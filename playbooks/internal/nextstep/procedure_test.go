@@ -3,6 +3,7 @@ package nextstep
 import (
 	"os"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -132,4 +133,16 @@ func TestProcedureOfALogGetsItsStepsAndTickets(t *testing.T) {
 	assert.Equal(t, []string{"change=1"}, p.ForGates)
 	assert.True(t, p.IsFinished)
 	assert.False(t, p.FromLog)
+}
+
+func TestProcedureOfALogGetsItsStepsBehindAStoredOne(t *testing.T) {
+	s := newSite(t)
+	s.conclude(s.adviser("renew"), Ending{Report: changed()})
+	killed := &history.Run{ID: "R", Origin: s.adviser("extend-ca ticket change=1").Origin, Started: time.Now().Add(time.Hour)}
+	check := s.adviser("check")
+	check.EarlierRuns = func() history.Runs { return history.Runs{killed} }
+	record, _ := check.recall()
+	require.Len(t, record.Procedures, 2)
+	p, _ := record.Of("extend-ca")
+	assert.Equal(t, "ticket (ticket)", s.short(procedure.Describe(p.Files)))
 }
