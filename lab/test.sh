@@ -161,10 +161,12 @@ case ${1:-} in
 quick)
 	race=${RACE:+-race}
 	tally_flags=-no-skips
-	# make build compiles with these flags, so each package is compiled only once for both. The race detector needs cgo.
+	# With an empty build cache, compiling takes longer than the tests. It is twice as fast without debug information
+	# and without inlining. The race detector needs cgo.
 	if [ -z "$race" ]; then
-		GOFLAGS="$(go env GOFLAGS) -trimpath"
-		export GOFLAGS CGO_ENABLED=0
+		own_flags=$(go env GOFLAGS)
+		export GOFLAGS="$own_flags -trimpath -gcflags=all=-dwarf=false '-gcflags=certbook/...=-dwarf=false -l'"
+		export CGO_ENABLED=0
 	fi
 	if [ -n "$race${CI:-}" ]; then run_quick; else run_changed; fi
 	;;
