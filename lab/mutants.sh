@@ -40,7 +40,6 @@ git commit -qm 'Bring the sample back'
 
 install -m 755 lab/mutants-go.sh "$dir/bin/go"
 real_go=$(command -v go)
-fast_compiler="'-gcflags=certbook/...=-dwarf=false -l'"
-export CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -vet=off -ldflags=-w -parallel=8 $fast_compiler"
+export CGO_ENABLED=0 GOFLAGS='-trimpath -buildvcs=false -vet=off -gcflags=certbook/...=-dwarf=false -ldflags=-w -parallel=8'
 REAL_GO=$real_go PACKAGES=$packages PATH=$dir/bin:$PATH gremlins unleash --diff "$sample" \
 	--invert-logical --invert-loopctrl --output-statuses lktv --timeout-coefficient 4 --workers "${WORKERS:-2}" .

@@ -161,12 +161,11 @@ case ${1:-} in
 quick)
 	race=${RACE:+-race}
 	tally_flags=-no-skips
-	# With an empty build cache, compiling takes longer than the tests. It is twice as fast without debug information
-	# and without inlining. The race detector needs cgo.
+	# With an empty build cache, compiling takes longer than the tests. Leaving out the debug information saves a third
+	# of that. The race detector needs cgo.
 	if [ -z "$race" ]; then
-		own_flags=$(go env GOFLAGS)
-		export GOFLAGS="$own_flags -trimpath -gcflags=all=-dwarf=false '-gcflags=certbook/...=-dwarf=false -l'"
-		export CGO_ENABLED=0
+		GOFLAGS="$(go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false"
+		export GOFLAGS CGO_ENABLED=0
 	fi
 	if [ -n "$race${CI:-}" ]; then run_quick; else run_changed; fi
 	;;
