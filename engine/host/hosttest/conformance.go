@@ -172,9 +172,12 @@ func testStdin(t *testing.T, s *suite) {
 		require.NoError(t, err)
 		require.True(t, bytes.Equal(in, out.Stdout), "%d bytes in, %d out", len(in), len(out.Stdout))
 	}
-	// A command that ignores its input still succeeds.
-	_, err := s.h.Exec(t.Context(), engine.Command{Argv: []string{"true"}, Stdin: bytes.Repeat([]byte("x"), 1<<20)})
-	require.NoError(t, err)
+	// A command that ignores its input still succeeds, and nothing complains about the broken pipe.
+	for _, size := range []int{200 << 10, 1 << 20} {
+		out, err := s.h.Exec(t.Context(), engine.Command{Argv: []string{"true"}, Stdin: bytes.Repeat([]byte("x"), size)})
+		require.NoError(t, err)
+		require.Empty(t, string(out.Stderr))
+	}
 }
 
 func testStdoutFile(t *testing.T, s *suite) {

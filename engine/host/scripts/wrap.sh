@@ -45,7 +45,8 @@ exec 3<&0
 	printf '%s\n' "$pid"
 	# head reads only a few KiB at a time, which takes most of the time that a large file needs.
 	if [ "$n" -ge 1048576 ]; then dd bs=65536 count=$((n / 65536)) iflag=fullblock <&3 2>/dev/null && n=$((n % 65536)); fi
-	if [ "$n" != 0 ]; then head -c "$n" <&3; fi
+	# The Rust head complains if the program has not read its input. That would hide the program's own error.
+	if [ "$n" != 0 ]; then head -c "$n" <&3 2>/dev/null; fi
 	exec 4>&2 >/dev/null 2>&1
 	read -r _ <&3
 	[ -z "$certbook_once" ] || enter cut "$certbook_once"
