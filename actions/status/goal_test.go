@@ -3,6 +3,7 @@ package status
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"certbook/engine"
 	"certbook/engine/history"
@@ -109,4 +110,21 @@ func TestRepairOnlyDoesAPlainRenewal(t *testing.T) {
 	assert.True(t, isPartOfRepair("renew"))
 	assert.False(t, isPartOfRepair("renew", "force=true"))
 	assert.False(t, isPartOfRepair("extend-ca"))
+}
+
+func TestNewRunAfterAKilledOneNamesTheMissedCleanup(t *testing.T) {
+	const hint = "a node may still be drained"
+	stopped := failedHalfway(&engine.Invocation{Playbook: "renew"})
+	assert.NotContains(t, stopped.newRun(advice.Scope{}).Text, hint)
+
+	stopped.Last().Finished = time.Time{}
+	assert.Contains(t, stopped.newRun(advice.Scope{}).Text, hint)
+}
+
+func TestHostThatWasNotReadIsCheckedBeforeARenewal(t *testing.T) {
+	site := newCheckout(t)
+	rep := found(true, 20)
+	rep.Steps["m2"], rep.Hosts["m2"].Outcome, rep.Hosts["m2"].Err = nil, engine.OutcomeUnchanged, errors.New("no route to host")
+	site.save(site.result(rep, site.command("check")))
+	assert.Contains(t, site.short(site.status().Next...), "check the certificates")
 }

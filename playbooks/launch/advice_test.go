@@ -116,3 +116,17 @@ func TestWhichChecksAddTheirClusterToTheStatus(t *testing.T) {
 		assert.Equal(t, c.isAdded, len(clusters) > 0, name)
 	}
 }
+
+func TestWhichFailedDryRunsNeedAdvice(t *testing.T) {
+	needsAdvice := func(playbook string, isRepair bool) bool {
+		job := loadOffline(t, siteFiles(t, ""), playbook)
+		if isRepair {
+			job.origin.Repair = advice.Advice{Verb: advice.VerbRepair}
+		}
+		failed := &engine.Report{Run: engine.RunInfo{Plan: true}, Outcome: engine.OutcomeUnchanged}
+		return job.ending(&Result{Report: failed}).NeedsAdvice
+	}
+	assert.False(t, needsAdvice("check", false), "its findings say what to do")
+	assert.True(t, needsAdvice("check", true), "the repair has to be repeated")
+	assert.True(t, needsAdvice("renew", false))
+}
