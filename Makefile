@@ -19,8 +19,10 @@ LDFLAGS_GO = -w -X certbook/engine/release.described=$(COMMIT)
 
 PARTS = go tool nm -size $(BIN) | awk -f lab/size.awk | sort -rn | head -n
 
+# The linker drops the debug information, so the compiler need not make it. make test has the same flags, and so it
+# can use the packages that were compiled here.
 build: ## build bin/certbook, one static file, and print its size and its largest parts
-	CGO_ENABLED=0 go build -trimpath -ldflags='$(LDFLAGS_GO)' -o $(BIN) ./cmd/certbook
+	CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -ldflags='$(LDFLAGS_GO)' -o $(BIN) ./cmd/certbook
 	@printf '%7d KiB, mostly:\n' $$(($$(wc -c <$(BIN)) / 1024))
 	@$(PARTS) 4
 
