@@ -58,9 +58,8 @@ func withFitting(book *schema.Playbook, overlays []*schema.Overlay) *schema.Play
 
 // dropForeignVariables leaves the overlays that apply in part only the variables that the run uses.
 func (l *Loaded) dropForeignVariables() {
-	names := slices.Concat(variablesOfPlaybook(l.Playbook), variablesAtPlaces(slices.Concat(l.site, l.overlays)))
 	for _, part := range l.partial {
 		l.foreignVars = append(l.foreignVars, part.Vars)
-		part.Vars = usedBy(names, part.Vars)
+		part.Vars = l.usedByRun(part.Vars)
 	}
 }

@@ -33,6 +33,15 @@ func variablesNamedIn(document *schema.Source) (names []string) {
 	return names
 }
 
+// usedByRun returns those of some variables that the playbook uses, or a step that an overlay adds at a place.
+func (l *Loaded) usedByRun(vars map[string]schema.Value) map[string]schema.Value {
+	if len(vars) == 0 { // Searching the playbook is slow, and a fleet loads it for each cluster.
+		return map[string]schema.Value{}
+	}
+	overlays := slices.Concat(l.site, l.overlays)
+	return usedBy(slices.Concat(variablesOfPlaybook(l.Playbook), variablesAtPlaces(overlays)), vars)
+}
+
 // usedBy returns those of some variables that are named, and those that their values read.
 func usedBy(names []string, vars map[string]schema.Value) map[string]schema.Value {
 	used := map[string]schema.Value{}

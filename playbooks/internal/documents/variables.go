@@ -43,7 +43,7 @@ func (l *Loaded) addVars(files []string) error {
 		l.varsFiles = append(l.varsFiles, maps.Clone(overlay.Vars))
 	}
 	ofFiles := lastWins(l.varsFiles...)
-	used := usedBy(slices.Concat(variablesOfPlaybook(l.Playbook), variablesAtPlaces(slices.Concat(l.site, l.overlays))), ofFiles)
+	used := l.usedByRun(ofFiles)
 	isForOtherPlaybook := func(name string, _ schema.Value) bool {
 		_, declared := l.Playbook.Vars[name]
 		return !declared && used[name].Node == nil && playbooks.Declares(name)
