@@ -144,7 +144,7 @@ func (s *stepRun) lookAhead(ctx context.Context) (ahead placeChange) {
 	f := s.newForesight(s.laterSteps())
 	defer f.forget()
 	for _, later := range f.later {
-		counts := s.watches(later.step, s.h.name)
+		counts := s.watches(later.step, s.h.name) && !s.leavesToOtherHost(later)
 		if !counts && !later.step.spec.Postpones { // The steps behind a closed gate find that they do not run.
 			continue
 		}

@@ -57,6 +57,8 @@ type observedHost struct {
 	state   *hostState // the owner of that connection
 	down    bool       // the run could not connect
 
+	hasFailed bool // It has failed in an earlier play, so no later play runs on it.
+
 	dial sync.Once
 	own  *hostState // has a connection that was made only for reading, or nil
 }
@@ -80,6 +82,7 @@ func (o *observedHosts) note(hosts map[string]*hostState) {
 		h := o.host(name)
 		h.shared, h.state = state.conn, state
 		h.down = state.dialErr != nil
+		h.hasFailed = state.err != nil
 		h.working = state.conn != nil && state.err == nil
 	}
 }
