@@ -28,6 +28,7 @@ type stepView struct {
 }
 
 func (v stepView) IsPlan() bool   { return v.s.plan.Run.Plan || v.s.isAhead }
+func (v stepView) IsAhead() bool  { return v.s.isAhead }
 func (v stepView) IsRepair() bool { return v.s.isRepair }
 
 func (v stepView) Entry() (name string, groups []string) {

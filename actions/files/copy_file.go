@@ -44,7 +44,7 @@ type CopyFile struct {
 	Merge    string   `yaml:"merge" enum:"|kubeconfig" doc:"kubeconfig: copy only the user entry of src into dest, and keep the rest of dest"`
 	User     string   `yaml:"user" examples:"[kubernetes-admin]" doc:"with merge: name of the entry in dest; by default the one whose certificate has the same common name and CA"`
 	Create   bool     `yaml:"create" default:"true" doc:"create dest if it does not exist; if false, skip it"`
-	Secret   bool     `yaml:"secret" doc:"allow a src with a private key, token or password to be copied between host and controller; the file then has mode 0600; if Certbook sees the secret in it, which it cannot in an archive, it must be below --exchange on the controller"`
+	Secret   bool     `yaml:"secret" doc:"allow a src with a private key, token or password to be copied between host and controller; the file then has mode 0600, unless mode gives another that is closed to others; if Certbook sees the secret in it, which it cannot in an archive, it must be below --exchange on the controller"`
 	Optional bool     `yaml:"optional" doc:"if a copy fails, leave its dest unchanged and report a finding instead of failing"`
 
 	// Controller has the record of the files on the controller. actions.Registry sets its run directory.
@@ -80,7 +80,8 @@ func CopyFileSpec(exchange string) engine.Spec {
 		Summary: "copy a file on the host, or between host and controller",
 		Doc: `Replaces dest atomically. The replaced file is saved for a rollback. Files that are
 merged, or fetched to the controller, are limited to 1 MiB. Missing directories are
-created, with mode 0755, or 0700 with users.
+created, with mode 0755, or 0700 with users. In the home directory of owner, they
+belong to that user, if the user could have made them.
 
 With merge: kubeconfig, dest may be a kubeconfig with several clusters: only the
 entry of the user in src (its certificate and key) is replaced, and an outdated or
@@ -123,8 +124,8 @@ func (a *CopyFile) Validate() error {
 		return fmt.Errorf("mode: %w", err)
 	}
 	switch {
-	case a.Secret && mode != 0 && mode != 0o600:
-		return errors.New("mode: must be 0600 with secret: true")
+	case a.Secret && mode&accessOfOthers != 0:
+		return errors.New("mode: with secret: true, it must give others no access; write 0600, or 0640 for the file's group")
 	case a.From == "controller" && a.To == "controller":
 		return errors.New("from and to: one of them must be host")
 	case a.From == "host" && !path.IsAbs(a.Src):
@@ -187,19 +188,19 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 		return a.checkPull(ctx, p, src)
 	}
 	res.Findings, err = a.each(ctx, p, func(ctx context.Context, d destination) error {
-		have, problem, err := a.look(ctx, p, src, d)
+		have, differs, err := a.look(ctx, p, src, d)
 		switch {
 		case err != nil:
 			return refusal.Of(err, d.path)
-		case problem != "":
-			change := engine.Change{Subject: d.path, Path: d.path, From: problem, To: a.newState()}
+		case !differs.isEmpty():
+			change := engine.Change{Subject: d.path, Path: d.path, From: differs.String(), To: a.newState()}
 			if d.user != "" { // no service reads a user's file
 				change.Cost.Takes = 100 * time.Millisecond
 			} else if err := a.checkOwner(ctx, p); err != nil {
 				return refusal.Of(err, accountFiles...)
 			}
-			if src.file.Pending && problem != "missing" {
-				change.Why = a.Src + " changes"
+			if src.file.Pending && have != nil {
+				change.Why = differs.withContent(a.Src + " changes").String()
 			}
 			if lacks, err := lacksDirectory(ctx, p, have, d); err != nil {
 				return err
@@ -211,8 +212,11 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 			if have != nil && have.Target != "" && d.user == "" {
 				change.Also = []string{have.Target}
 			}
-			if pods := a.MayRestart(); pods != nil && problem == "different" {
-				change.Why = display.Message("different; the kubelet then restarts %s", pods[0])
+			if pods := a.MayRestart(); pods != nil && differs.content == isDifferent {
+				change.Why = differs.withContent(display.Message("different; the kubelet then restarts %s", pods[0])).String()
+			}
+			if have != nil {
+				a.warnOfClosedGroup(ctx, &change, have.Mode)
 			}
 			a.compare(ctx, p, &change, src, have, d)
 			res.Changes = append(res.Changes, change)
@@ -227,42 +231,19 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 	return res, err
 }
 
-// lacksDirectory reports whether the directory of a destination must be created. That in a home
-// directory always is, by its user.
-func lacksDirectory(ctx context.Context, p engine.Probe, have *engine.File, d destination) (bool, error) {
-	if have != nil || d.user != "" {
-		return false, nil
-	}
-	exists, err := lookup.CheckDirectory(ctx, p, "dest", path.Dir(d.path))
-	return !exists, err
-}
-
-// makeDirectory creates the directory of a destination if it is missing.
-func (a *CopyFile) makeDirectory(ctx context.Context, h engine.Host, have *engine.File, d destination) error {
-	if have != nil || a.hasDirectory {
-		return nil
-	}
-	umask := "077"
-	if d.user == "" {
-		umask = "022" // the mode of the file decides who can read it
-	}
-	return record.MakeDirectory(ctx, h, d.user, a.workspace.Replaced(), path.Dir(d.path), umask)
-}
-
-// look reads a destination and says why it must be replaced, or "". It returns an error if
-// it must be, but cannot.
-func (a *CopyFile) look(ctx context.Context, p engine.Probe, src source, d destination) (have *engine.File, problem string, err error) {
+// look reads a destination and says why it must be replaced. It returns an error if it must be, but cannot.
+func (a *CopyFile) look(ctx context.Context, p engine.Probe, src source, d destination) (have *engine.File, differs mismatch, err error) {
 	if !d.absent {
 		have, err = a.readFile(ctx, p.LookAs(d.user), d.path)
 	}
 	if err != nil || have == nil && !a.Create {
-		return have, "", err
+		return have, mismatch{}, err
 	}
-	problem, err = a.problem(ctx, p, src, have, d)
-	if err == nil && problem != "" {
+	differs, err = a.mismatchOnHost(ctx, p, src, have, d)
+	if err == nil && !differs.isEmpty() {
 		err = d.blocked
 	}
-	return have, problem, err
+	return have, differs, err
 }
 
 // readFile is node.ReadFile, but a file that is too large to be read only has no Data, unless that
@@ -352,23 +333,6 @@ func (a *CopyFile) newState() string {
 	return "as in " + a.Src
 }
 
-// mode returns the mode for the copy, or 0 to preserve it.
-func (a *CopyFile) mode() fs.FileMode {
-	if a.Secret {
-		return 0o600
-	}
-	mode, _ := parseMode(a.Mode) // checked by Validate
-	return mode
-}
-
-// wrongMode says that a copy has another mode than it must have, or "".
-func (a *CopyFile) wrongMode(have fs.FileMode) string {
-	if mode := a.mode(); mode != 0 && have.Perm() != mode.Perm() {
-		return fmt.Sprintf("mode %04o, not %04o", have.Perm(), mode.Perm())
-	}
-	return ""
-}
-
 // checkSecret returns an error unless a secret may be copied between a host and the
 // controller, where its path is file: only with secret: true, and only below the exchange
 // directory.
@@ -427,42 +391,6 @@ func hashOn(ctx context.Context, p engine.Probe, f *engine.File) (string, error)
 	return hash, nil
 }
 
-// problem says why a destination must be replaced, or "".
-func (a *CopyFile) problem(ctx context.Context, p engine.Probe, src source, have *engine.File, d destination) (string, error) {
-	switch {
-	case have == nil:
-		return "missing", a.checkCanBecomeCopy(src, d)
-	case a.Merge == "kubeconfig" && examine.IsBlank(*have):
-		return "empty", a.checkCanBecomeCopy(src, d)
-	case have.Pending && a.Merge == "":
-		return display.Message("an earlier step writes it too"), nil
-	case src.file.Pending:
-		if a.Merge == "kubeconfig" {
-			_, damaged := a.merge(ctx, p, src.file.Data, src.file.Data) // then it will be another file
-			if _, err := a.mergeProblem(ctx, p, src, have, d); err != nil && damaged == nil {
-				return "", err
-			}
-		}
-		return "older than " + a.Src + " will be", nil
-	}
-	if problem, err := a.contentProblem(ctx, p, src, have, d); problem != "" || err != nil {
-		return cmp.Or(a.wrongMode(have.Mode), wrongOwner(have, d.owner), problem), err
-	}
-	return a.wrongAttributes(ctx, p, have, d)
-}
-
-// contentProblem says how the content of a destination is wrong, or returns "".
-func (a *CopyFile) contentProblem(ctx context.Context, p engine.Probe, src source, have *engine.File, d destination) (string, error) {
-	if a.Merge == "kubeconfig" {
-		return a.mergeProblem(ctx, p, src, have, d)
-	}
-	hash, err := hashOn(ctx, p.LookAs(d.user), have)
-	if err != nil || hash == src.hash {
-		return "", err
-	}
-	return "different", nil
-}
-
 // mergeProblem compares the certificate and the public key of the user entry. A file of the host
 // was read without its private keys; one of the controller has them.
 func (a *CopyFile) mergeProblem(ctx context.Context, p engine.Probe, src source, have *engine.File, d destination) (string, error) {
@@ -516,8 +444,8 @@ func (a *CopyFile) Apply(ctx context.Context, h engine.Host) error {
 	_, err = a.each(ctx, h, func(ctx context.Context, d destination) error {
 		var have *engine.File
 		if isDecided := a.hasDirectory && a.Merge == "" && a.Create; !isDecided { // Otherwise the host reads the old file as it saves it.
-			var problem string
-			if have, problem, err = a.look(ctx, h, src, d); err != nil || problem == "" {
+			var differs mismatch
+			if have, differs, err = a.look(ctx, h, src, d); err != nil || differs.isEmpty() {
 				return err
 			}
 		}

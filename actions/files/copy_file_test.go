@@ -178,7 +178,7 @@ func TestCopyFileKeys(t *testing.T) {
 		_, err = a.Check(t.Context(), h)
 		require.ErrorContains(t, err, "is not below "+exchange+", the directory for secrets; use --exchange to set another one")
 		a.Mode = "0644"
-		require.EqualError(t, a.Validate(), "mode: must be 0600 with secret: true")
+		require.ErrorContains(t, a.Validate(), "mode: with secret: true, it must give others no access")
 	}
 	pull := copyOf("/ca.key", filepath.Join(exchange, "ca.key"))
 	pull.To, pull.Secret, pull.exchange = "controller", true, exchange

@@ -12,6 +12,7 @@ import (
 
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
+	"certbook/engine/system"
 
 	"github.com/stretchr/testify/require"
 )
@@ -72,6 +73,37 @@ func TestCopyFileOptional(t *testing.T) {
 			strict.Optional = false
 			_, err := strict.Check(t.Context(), h)
 			require.Equal(t, c.what == "", err == nil, "an ordinary copy fails: %v", err)
+		})
+	}
+}
+
+func TestDirectoryInTheHomeOfTheOwner(t *testing.T) {
+	nodetest.NeedRoot(t)
+	const daemon, home = 1, "/usr/sbin"
+	for name, c := range map[string]struct {
+		dir, owner       string
+		ownerOfHome, uid int
+	}{
+		"by name":                 {home + "/.kube", "daemon", daemon, daemon},
+		"by number, with a group": {home + "/a/b", "1:1", daemon, daemon},
+		"beside the home":         {home + "2/a", "daemon", daemon, 0},
+		"root owns the home":      {home + "/a", "daemon", 0, 0},
+		"an unknown number":       {home + "/a", "4711", daemon, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, at := nodetest.TempHost(t)
+			nodetest.Put(t, at("/src"), "new", 0o600)
+			require.NoError(t, os.MkdirAll(at(home), 0o755))
+			require.NoError(t, os.Chown(at(home), c.ownerOfHome, c.ownerOfHome))
+			a := copyOf("/src", c.dir+"/config")
+			a.Owner = c.owner
+			nodetest.RunStep(t, a, h)
+			info, err := os.Stat(at(c.dir))
+			require.NoError(t, err)
+			uid, _, _ := system.Owner(info)
+			require.Equal(t, c.uid, uid)
+			require.NoError(t, a.Revert(t.Context(), h))
+			require.NoDirExists(t, at(c.dir))
 		})
 	}
 }

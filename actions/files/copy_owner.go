@@ -35,10 +35,11 @@ func wrongOwner(f *engine.File, wanted string) string {
 	return fmt.Sprintf("owned by %s, not %s", ownerOf(f, wanted), wanted)
 }
 
-// wrongAttributes says why a file with the right content must still be replaced, or returns "". It asks the host for
-// what reading the file does not tell, unless the step has just set that.
-func (a *CopyFile) wrongAttributes(ctx context.Context, p engine.Probe, have *engine.File, d destination) (string, error) {
-	if wrong := cmp.Or(a.wrongMode(have.Mode), wrongOwner(have, d.owner)); wrong != "" || a.written[d.path] || have.Pending {
+// wrongAttributes says how the mode and the owner of a file are wrong. It asks the host for what reading the file does
+// not tell, unless the step has just set that.
+func (a *CopyFile) wrongAttributes(ctx context.Context, p engine.Probe, have *engine.File, d destination) (mismatch, error) {
+	wrong := mismatch{mode: a.wrongMode(have.Mode), owner: wrongOwner(have, d.owner)}
+	if a.written[d.path] || have.Pending {
 		return wrong, nil
 	}
 	passes := func(tests ...string) (bool, error) {
@@ -50,16 +51,25 @@ func (a *CopyFile) wrongAttributes(ctx context.Context, p engine.Probe, have *en
 		return len(out.Stdout) > 0, err
 	}
 	if !isNumeric(d.owner) {
-		if isOwned, err := passes(testsForOwner(d.owner)...); !isOwned {
-			return fmt.Sprintf("owned by %s, not %s", ownerOf(have, d.owner), d.owner), err
+		isOwned, err := passes(testsForOwner(d.owner)...)
+		if err != nil {
+			return wrong, err
+		}
+		if !isOwned {
+			wrong.owner = fmt.Sprintf("owned by %s, not %s", ownerOf(have, d.owner), d.owner)
 		}
 	}
-	if isProgram := a.mode()&0o111 != 0; isProgram {
-		if isPlain, err := passes("-perm", fmt.Sprintf("%o", a.mode())); !isPlain {
-			return display.Message("has a setuid, setgid or sticky bit"), err
+	isProgram := a.mode()&0o111 != 0
+	if isProgram && wrong.mode == "" {
+		isPlain, err := passes("-perm", fmt.Sprintf("%o", a.mode()))
+		if err != nil {
+			return wrong, err
+		}
+		if !isPlain {
+			wrong.mode = display.Message("has a setuid, setgid or sticky bit")
 		}
 	}
-	return "", nil
+	return wrong, nil
 }
 
 // testsForOwner returns the arguments with which find selects the files of USER or USER:GROUP.

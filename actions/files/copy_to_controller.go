@@ -34,13 +34,16 @@ func (a *CopyFile) checkPull(ctx context.Context, p engine.Probe, src source) (r
 		return res, err
 	}
 	res.Findings, err = a.each(ctx, p, func(context.Context, destination) error {
-		problem, err := a.problemOnController(src)
-		if err != nil || problem == "" {
+		differs, err := a.mismatchOnController(src)
+		if err != nil || differs.isEmpty() {
 			return refusal.Of(err, a.Dest)
 		}
 		info, err := os.Lstat(a.Dest)
 		a.replacesLink = err == nil && info.Mode()&fs.ModeSymlink != 0
-		res.Changes = []engine.Change{{Subject: a.Dest + " on the controller", Object: fetchedFile, Controller: controller.Abs(a.Dest), From: problem, To: "as in " + a.Src}}
+		res.Changes = []engine.Change{{Subject: a.Dest + " on the controller", Object: fetchedFile, Controller: controller.Abs(a.Dest), From: differs.String(), To: "as in " + a.Src}}
+		if old, err := os.Stat(a.Dest); err == nil {
+			a.warnOfClosedGroup(ctx, &res.Changes[0], old.Mode())
+		}
 		a.notePruned(a.oldCopies(p))
 		return nil
 	})
@@ -68,29 +71,30 @@ func (a *CopyFile) oldCopies(p engine.Probe) []record.OldCopy {
 	return a.Controller.OldCopies(record.Fetched{Limits: limits, Origin: origin, Path: controller.Abs(a.Dest)})
 }
 
-// problemOnController says why dest must be written, or returns "".
-func (a *CopyFile) problemOnController(src source) (string, error) {
+// mismatchOnController says why dest must be written.
+func (a *CopyFile) mismatchOnController(src source) (mismatch, error) {
 	info, err := os.Stat(a.Dest)
 	isAbsent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 	switch {
 	case isAbsent && !a.Create:
-		return "", nil
+		return mismatch{}, nil
 	case isAbsent:
-		return "missing", lookup.CheckDirectoryOnController("dest", filepath.Dir(a.Dest))
+		return mismatch{content: isMissing}, lookup.CheckDirectoryOnController("dest", filepath.Dir(a.Dest))
 	case err != nil:
-		return "", fmt.Errorf("dest: %w", err)
+		return mismatch{}, fmt.Errorf("dest: %w", err)
 	case info.IsDir():
-		return "", display.Errorf("dest: %s on the controller is a directory; add the name of the file", a.Dest)
+		return mismatch{}, display.Errorf("dest: %s on the controller is a directory; add the name of the file", a.Dest)
 	}
+	differs := mismatch{mode: a.wrongMode(info.Mode())}
 	switch data, err := controller.Read(a.Dest); {
 	case err != nil:
-		return "", fmt.Errorf("dest: %w", err)
+		return mismatch{}, fmt.Errorf("dest: %w", err)
 	case src.file.Pending:
-		return "older than " + a.Src + " will be", nil
+		differs.content = "older than " + a.Src + " will be"
 	case controller.HashOf(data) != src.hash:
-		return "different", nil
+		differs.content = isDifferent
 	}
-	return a.wrongMode(info.Mode()), nil
+	return differs, nil
 }
 
 // fetch is the copy of a host's file to the controller.
@@ -105,6 +109,9 @@ type fetch struct {
 func (a *CopyFile) checkOtherHosts(p engine.Probe, src source) (warnings []string, err error) {
 	own := fetch{Origin: record.OriginOf(a.workspace, p), hash: src.hash, started: inrun.Of(p).StartedHosts()}
 	if isInRun := own.started != nil; !isInRun || a.fetches == nil {
+		return nil, nil
+	}
+	if inrun.Of(p).IsAhead() { // The host may fetch other content in its turn, or none.
 		return nil, nil
 	}
 	if src.file.Pending {

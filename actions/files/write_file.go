@@ -29,6 +29,7 @@ func WriteFileSpec() engine.Spec {
 		Summary: "write text to a file on the host",
 		Doc: `Replaces dest atomically. The replaced file is saved for a rollback. 'certbook plan
 --diff' shows how the text changes. Missing directories are created with mode 0755.
+In the home directory of owner, they belong to that user, as with copy-file.
 
 As in all arguments, ${...} is replaced by its value, even in an included file; $${
 is a literal ${. Secret variables are allowed; then set a mode that keeps other

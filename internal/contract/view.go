@@ -11,6 +11,9 @@ type View[Probe, Action, Change any] interface {
 	// IsPlan reports whether the step is only asked what it would do: in a plan, or before its turn in a run.
 	IsPlan() bool
 
+	// IsAhead reports whether the step is asked before its turn, in a plan or a run. It may then never run on this host.
+	IsAhead() bool
+
 	// IsRepair reports whether 'certbook repair' has started the run.
 	IsRepair() bool
 
@@ -94,6 +97,9 @@ type Outside[Probe, Action, Change any] struct{}
 
 // IsPlan implements [View].
 func (Outside[_, _, _]) IsPlan() bool { return false }
+
+// IsAhead implements [View].
+func (Outside[_, _, _]) IsAhead() bool { return false }
 
 // IsRepair implements [View].
 func (Outside[_, _, _]) IsRepair() bool { return false }

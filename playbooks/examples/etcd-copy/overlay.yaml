@@ -24,6 +24,7 @@ insert:
             with: {src: /etc/kubernetes/pki/etcd/healthcheck-client.key, to: controller, dest: "${vars.copies}/etcd-client.key", secret: true}
 
       # If the second file cannot be replaced, the first one is restored.
+      # The files keep their owner and group. If they do not exist yet, give both steps owner: root:prometheus and a mode.
       - name: deliver
         hosts: monitoring
         steps:
@@ -32,4 +33,9 @@ insert:
             with: {from: controller, src: "${vars.copies}/etcd-client.crt", dest: /etc/prometheus/etcd-client.crt}
           - id: deliver_key
             action: copy-file
-            with: {from: controller, src: "${vars.copies}/etcd-client.key", dest: /etc/prometheus/etcd-client.key, secret: true}
+            with:
+              from: controller
+              src: ${vars.copies}/etcd-client.key
+              dest: /etc/prometheus/etcd-client.key
+              secret: true
+              mode: 0640    # Prometheus reads the key through the file's group.
