@@ -69,11 +69,12 @@ func (s *stepRun) execOnce(ctx context.Context, c Command, exec func(context.Con
 }
 
 // earlierID returns the ID with which this run, or the one that it resumes, may have started a command, or "".
+// Only a command step goes on from an earlier run. Any other has just seen on the host that its change is still needed.
 func (s *stepRun) earlierID(id string, c Command) string {
 	switch {
 	case s.once.starts[id] > 0:
 		return id
-	case s.cut.run != "":
+	case s.cut.run != "" && s.runsCommand():
 		return s.commandID(s.cut.run, s.cut.attempt, c)
 	}
 	return ""

@@ -16,12 +16,12 @@ import (
 // checkAfterCut is checkUnit, but goes on from a try that was cut off, if there is one.
 func (a *RestartService) checkAfterCut(ctx context.Context, p engine.Probe, u systemd.Unit) (engine.Result, error) {
 	begun, by := inrun.Of(p).CutOff()
-	a.continues, a.isRestarted = len(begun) > 0, false
+	a.continues, a.isRestarted, a.wasCalledBeforeCut = len(begun) > 0, false, false
 	if cut, isOfThisRun := by.(*RestartService); isOfThisRun {
 		a.before, a.began, a.beforeStep = cut.before, cut.began, cut.beforeStep
 		a.dependents, a.hasUntriedSettings = cut.dependents, cut.hasUntriedSettings
-		wasAsked := !a.began.IsZero()
-		a.isRestarted = wasAsked && u.IsRestartedSince(a.before)
+		a.wasCalledBeforeCut = !a.began.IsZero()
+		a.isRestarted = a.wasCalledBeforeCut && u.IsRestartedSince(a.before)
 		return engine.Result{Changes: begun}, nil
 	}
 	// Much may have happened before a resume, so the state of the service comes first.

@@ -96,3 +96,33 @@ func TestWhichContainersCountAsStoppedBeforeACut(t *testing.T) {
 		require.Equal(t, c.isStopped, fresh.restarted[scheduler] == "old", name)
 	}
 }
+
+func TestAFileThatIsWrittenDuringACutCountsAsUnread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := hosttest.NewFake()
+		nodetest.Systemd(f, "proxy")
+		status := 500
+		f.Answer("http://proxy/", func() (engine.Response, error) { return engine.Response{Status: status}, nil })
+		write := func() {
+			f.Advance(time.Minute)
+			f.Put("/conf", []byte("x"))
+			f.Advance(time.Minute)
+		}
+		cut := RestartService{Name: "proxy", Reload: true, Reads: []string{"/conf"}, HealthURL: "http://proxy/", Wait: schema.Duration(time.Minute)}
+		repeated, ofNextRun := cut, cut
+		write()
+		first, err := cut.Check(t.Context(), f)
+		require.NoError(t, err)
+		require.Error(t, cut.Apply(t.Context(), f), "the try ends after its reload")
+
+		write()
+		status = 200
+		_, err = repeated.Check(t.Context(), inruntest.AfterCut(f, first.Changes, &cut))
+		require.NoError(t, err)
+		require.NoError(t, repeated.Apply(t.Context(), f)) // The engine may answer this reload with the result of the first.
+
+		next, err := ofNextRun.Check(t.Context(), f)
+		require.NoError(t, err)
+		require.Len(t, next.Changes, 1)
+	})
+}

@@ -41,6 +41,8 @@ type RestartService struct {
 	continues   bool      // This try goes on from one that was cut off; see cut_off.go.
 	isRestarted bool      // That try has restarted the service, so this one only waits for it.
 
+	wasCalledBeforeCut bool // That try belongs to this run, and has called systemctl.
+
 	hasUntriedSettings bool     // The kubelet has never run with its present program, flags or configuration.
 	dependents         []string // These services require the unit, and were running before the step.
 

@@ -65,7 +65,7 @@ func (a *RestartService) withStamp(ctx context.Context, h engine.Host, op operat
 	stamp := h.Path(a.stamp(op))
 	_, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(stampsDir)}})
 	if err == nil {
-		_, err = h.Exec(ctx, engine.Command{Argv: []string{"touch", "--", stamp + ".new"}})
+		err = a.beginStamp(ctx, h, stamp+".new")
 	}
 	if failure := load(); failure != nil {
 		return failure
@@ -77,4 +77,15 @@ func (a *RestartService) withStamp(ctx context.Context, h engine.Host, op operat
 		engine.Warn(ctx, display.Message("the next run may repeat this step, because its time was not saved: %v", err))
 	}
 	return nil
+}
+
+// beginStamp creates a stamp. If a try that was cut off has already called systemctl, the stamp keeps the mtime of that
+// try, because the service may not have read what was written since.
+func (a *RestartService) beginStamp(ctx context.Context, h engine.Host, file string) error {
+	argv := []string{"touch", "--", file}
+	if a.wasCalledBeforeCut {
+		argv = []string{"touch", "-a", "--", file}
+	}
+	_, err := h.Exec(ctx, engine.Command{Argv: argv})
+	return err
 }

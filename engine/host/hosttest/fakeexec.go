@@ -169,6 +169,10 @@ func (f *Fake) change(name string, args []string) engine.Output {
 		}
 		file.Mode = fs.FileMode(m).Perm()
 	case "touch":
+		if ok && args[0] == "-a" {
+			file.changed = f.now
+			break
+		}
 		file.ModTime, file.changed = f.now, f.now
 		if s, found := strings.CutPrefix(strings.Join(args[:len(args)-1], " "), "-d @"); found {
 			sec, frac, _ := strings.Cut(s, ".")
