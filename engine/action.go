@@ -171,6 +171,7 @@ type (
 	startChecker = contract.StartChecker[Probe, Host, Change] // It tells whether a process would start again.
 	stateKeeper  = contract.StateKeeper[Probe]                // Its rollback needs the state from before the run.
 	noteTaker    = contract.NoteTaker[Host]                   // It keeps notes on the host for later runs.
+	rechecker    = contract.Rechecker[Result, Finding]        // It tells what a repeated check could not see.
 	describer    = contract.Describer                         // It has facts that depend on its arguments.
 )
 

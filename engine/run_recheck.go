@@ -10,6 +10,7 @@ import (
 
 // A step of the user may fix what an earlier check has reported, such as an old certificate in a Secret. Nobody knows
 // what such a step does, so the check is repeated at the end of the run. If that fails, its first report stands.
+// So does each finding about something that it can no longer see.
 
 // recheckTimeout limits the repeated checks of one host.
 const recheckTimeout = 30 * time.Second
@@ -31,7 +32,7 @@ func (x *execution) recheck(ctx context.Context) {
 		defer cancel()
 		for _, ended := range x.endedSteps(h) {
 			if ended.isReported {
-				ended.run.checkAgain(ctx, ended.hasFindings)
+				ended.run.checkAgain(ctx, ended.findings)
 			}
 		}
 	})
@@ -39,10 +40,10 @@ func (x *execution) recheck(ctx context.Context) {
 
 // endedStep is a step with its latest result on a host, which may be that of an earlier attempt.
 type endedStep struct {
-	run         *stepRun
-	result      *loggedResult
-	hasFindings bool
-	isReported  bool // It is a check, and the summary would have its findings or warnings.
+	run        *stepRun
+	result     *loggedResult
+	findings   []Finding
+	isReported bool // It is a check, and the summary would have its findings or warnings.
 }
 
 func (e endedStep) isChangeOfUser() bool {
@@ -70,8 +71,8 @@ func (x *execution) endedSteps(h *hostState) (list []endedStep) {
 				continue
 			}
 			if last := lastOf[step.Action]; last != nil && last.playStep == key {
-				ended.hasFindings = len(last.findings) > 0
-				ended.isReported = ended.hasFindings || len(ended.result.Warnings) > 0
+				ended.findings = last.findings
+				ended.isReported = len(ended.findings) > 0 || len(ended.result.Warnings) > 0
 			}
 			list = append(list, ended)
 		}
@@ -80,7 +81,7 @@ func (x *execution) endedSteps(h *hostState) (list []endedStep) {
 }
 
 // checkAgain logs what the step reports now.
-func (s *stepRun) checkAgain(ctx context.Context, hadFindings bool) {
+func (s *stepRun) checkAgain(ctx context.Context, earlier []Finding) {
 	s.isBeforePlay = true // No step is running, so the log has the queries in the name of the host.
 	action, err := s.newAction()
 	if err != nil {
@@ -91,11 +92,26 @@ func (s *stepRun) checkAgain(ctx context.Context, hadFindings bool) {
 	if err != nil || ctx.Err() != nil {
 		return
 	}
-	if !hadFindings { // The playbook has no check at this point, so a mere warning must not lead to another exit code.
+	if len(earlier) == 0 { // The playbook has no check at this point, so a mere warning must not lead to another exit code.
 		res.Findings = nil
 	}
 	s.emit(Event{
 		Kind: stepRechecked, Host: s.h.name, Play: s.play.Name, Step: s.step.ID, Action: s.step.Action,
-		Findings: res.Findings, Warnings: res.Warnings,
+		Findings: slices.Concat(res.Findings, missedFindings(action, res, earlier)), Warnings: res.Warnings,
 	})
+}
+
+// missedFindings returns the earlier findings that a repeated check has neither made again nor been able to look at.
+func missedFindings(action Action, now Result, earlier []Finding) (missed []Finding) {
+	checker, ok := action.(rechecker)
+	if !ok {
+		return nil
+	}
+	for _, finding := range earlier {
+		isSame := func(other Finding) bool { return other.What == finding.What }
+		if checker.HasMissed(now, finding) && !slices.ContainsFunc(now.Findings, isSame) {
+			missed = append(missed, finding)
+		}
+	}
+	return missed
 }

@@ -62,3 +62,25 @@ func TestAChangeOnOneHostRepeatsTheChecksOfAnother(t *testing.T) {
 	require.NoError(t, rep.Err)
 	require.Empty(t, rep.Hosts["m2"].Findings)
 }
+
+// partlyBlindCheck has findings about a, b and c. When it is repeated, it only sees a, and reports c anyway.
+type partlyBlindCheck struct{}
+
+func (*partlyBlindCheck) Check(ctx context.Context, _ engine.Probe) (engine.Result, error) {
+	findings := []engine.Finding{{What: "a"}, {What: "b"}, {What: "c"}}
+	if contract.IsRecheck(ctx) {
+		findings = findings[2:]
+	}
+	return engine.Result{Findings: findings}, nil
+}
+
+func (*partlyBlindCheck) HasMissed(_ engine.Result, earlier engine.Finding) bool {
+	return earlier.What != "a"
+}
+
+func TestAFindingStaysIfTheRepeatedCheckCannotSeeItsSubject(t *testing.T) {
+	f := newFlakyNetwork()
+	f.actions["preflight"] = engine.Spec{New: func(engine.Workspace) engine.Action { return &partlyBlindCheck{} }}
+	rep := f.run(t, playOf("{id: c, action: preflight}", putsA))
+	require.ElementsMatch(t, []engine.Finding{{Code: "preflight", What: "b"}, {Code: "preflight", What: "c"}}, rep.Hosts["m1"].Findings)
+}

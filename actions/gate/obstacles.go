@@ -56,6 +56,7 @@ func (a *Preflight) report(ctx context.Context, p engine.Probe) (engine.Result, 
 	}
 	running, err := read(ctx, p, s.layout)
 	res.Findings = running.Findings()
+	a.isKubeletStopped = running.Kubelet.State == startup.Stopped
 	if len(running.Exiting) > 0 { // The advice for those components ends with a restart of the kubelet.
 		if obstacle := startinputs.ObstacleToKubelet(ctx, p); obstacle != nil {
 			for i, f := range res.Findings {
@@ -64,6 +65,13 @@ func (a *Preflight) report(ctx context.Context, p engine.Probe) (engine.Result, 
 		}
 	}
 	return res, err
+}
+
+// HasMissed is called by the engine after a repeated Check. While the kubelet is stopped, nothing is started, so
+// nothing is seen to exit.
+func (a *Preflight) HasMissed(_ engine.Result, earlier engine.Finding) bool {
+	aboutStarts := []string{codes.KubeletFailing, codes.ComponentFailing, codes.ProcessDown}
+	return a.isKubeletStopped && slices.Contains(aboutStarts, earlier.Code)
 }
 
 // isSwap reports whether an obstacle is swap. A run refuses it only to protect a kubelet that is still running.

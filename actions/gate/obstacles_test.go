@@ -62,6 +62,18 @@ func TestSwapIsRefusedOnlyUnderRunningKubelet(t *testing.T) {
 	}
 }
 
+func TestNoFailedStartIsSeenWhileTheKubeletIsStopped(t *testing.T) {
+	for properties, isMissed := range map[string]bool{"ActiveState=active": false, "ActiveState=inactive": true} {
+		fake, _ := nodetest.Serving(t)
+		fake.Facts, fake.Kubeadm = "uid 0\n", "v1.34.3"
+		a := &Preflight{Running: true, ReportOnly: true}
+		res, err := a.Check(t.Context(), withKubelet{fake, properties})
+		require.NoError(t, err)
+		require.Equal(t, isMissed, a.HasMissed(res, engine.Finding{Code: codes.ComponentFailing}), properties)
+		require.False(t, a.HasMissed(res, engine.Finding{Code: codes.Swap}), properties)
+	}
+}
+
 func TestOnlyCopiesOfManifestsAreMoved(t *testing.T) {
 	pods := kube.Pods{Manifests: []kube.Manifest{
 		{Path: "/m/a copy.yaml", Component: kube.Etcd},

@@ -49,6 +49,8 @@ type Preflight struct {
 	ReportOnly   bool            `yaml:"report_only" doc:"report problems that block the control plane or a renewal as findings, instead of failing"`
 
 	now func() time.Time
+
+	isKubeletStopped bool // The last report has found it so.
 }
 
 // Readiness is what Preflight finds.
@@ -99,7 +101,10 @@ It changes nothing. All problems are reported together.`,
 	}
 }
 
-var _ engine.Action = (*Preflight)(nil)
+var (
+	_ engine.Action                                     = (*Preflight)(nil)
+	_ contract.Rechecker[engine.Result, engine.Finding] = (*Preflight)(nil)
+)
 
 // surveyed is what Check has read from a host.
 type surveyed struct {

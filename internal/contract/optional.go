@@ -3,7 +3,7 @@
 // Nothing here is released, so all of it may change.
 //
 // The engine imports this package, so this package cannot name the engine's types. The type parameters Probe, Host,
-// Action and Change always stand for the engine's types of the same names.
+// Action, Change, Result and Finding always stand for the engine's types of the same names.
 package contract
 
 import "context"
@@ -52,6 +52,14 @@ type StateKeeper[Probe any] interface {
 type NoteTaker[Host any] interface {
 	// TakeNotes is called after Check, if the run has locked the host.
 	TakeNotes(ctx context.Context, h Host)
+}
+
+// Rechecker is an action whose repeated Check (recheck.go) can succeed without seeing everything. A component that is
+// down uses no old certificate, for example, but its problem was not fixed.
+type Rechecker[Result, Finding any] interface {
+	// HasMissed reports whether the Check that has just returned a result could not see what an earlier finding is
+	// about. That finding then stays.
+	HasMissed(now Result, earlier Finding) bool
 }
 
 // Describer is an action with facts that depend on its arguments, or on what it has done. Those that never vary belong

@@ -3,7 +3,7 @@ package contract
 import "context"
 
 // At the end of a run, the engine repeats the Check of these actions if a step of the user may have fixed what they
-// have reported. The new findings and warnings replace the old ones, unless Check fails.
+// have reported. The new findings and warnings replace the old ones, unless Check fails. See also [Rechecker].
 
 // IsRechecked reports whether an action is one of those.
 func IsRechecked(action string) bool {
@@ -18,5 +18,5 @@ func ForRecheck(ctx context.Context) context.Context {
 }
 
 // IsRecheck reports whether a Check is such a repetition. It must not use what earlier steps have read, and must fail
-// if it cannot see what it may have reported before.
+// if it cannot see what it may have reported before, unless [Rechecker] tells that.
 func IsRecheck(ctx context.Context) bool { return ctx.Value(recheckKey{}) != nil }

@@ -73,6 +73,23 @@ func Judge(attempts []Attempt) (findings []engine.Finding, untried []trust.Untri
 	return findings, untried
 }
 
+// kindsOfFinding has, by the code of a finding, the connections that must be tried to make it.
+var kindsOfFinding = map[string][]Kind{
+	codes.KubeletRefused:       {Admin, Kubelet},
+	codes.AggregatedAPIRefused: {Admin, AggregatedAPI},
+	codes.TokenRefused:         {Pod, PodWithSecret, NetworkPlugin},
+}
+
+// MayBeUntried reports whether the connection of an earlier finding may be among those that could not be tried now.
+func MayBeUntried(earlier engine.Finding, untried []trust.Untried) bool {
+	for _, kind := range kindsOfFinding[earlier.Code] {
+		if slices.ContainsFunc(untried, func(u trust.Untried) bool { return u.What == kind.inFewWords() }) {
+			return true
+		}
+	}
+	return false
+}
+
 const mostNames = 8
 
 func (k Kind) inFewWords() string {
