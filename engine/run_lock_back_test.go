@@ -167,6 +167,7 @@ func TestOnlyAResumeIsRefusedWhenAnAddressHasMoved(t *testing.T) {
 		breaks, isRefused bool
 	}{
 		"a new run":                  {},
+		"a resume of another run":    {operation: "run-7"},
 		"a resume":                   {operation: "run-0", isRefused: true},
 		"a resume with --break-lock": {operation: "run-0", breaks: true},
 	} {
@@ -174,6 +175,7 @@ func TestOnlyAResumeIsRefusedWhenAnAddressHasMoved(t *testing.T) {
 			f, moved := newFlakyNetwork(), errors.New("the address leads to another machine")
 			found := actionFinding(false, false)
 			f.locks["m1"], f.settings.Lock.Break = found, c.breaks
+			f.settings.Lock.Related = func(run string) bool { return run == c.operation }
 			f.atNext("m1 check host", func() error { return moved })
 			plan := f.compile(t, playOf(putsA))
 			plan.Run.Operation = c.operation

@@ -263,7 +263,9 @@ func (x *execution) hostsToLock(ctx context.Context) []*hostState {
 
 // lockHost locks one host. It takes over an abandoned lock if [Locking] allows that, and the log has it.
 func (x *execution) lockHost(ctx context.Context, h *hostState, holder Holder) error {
+	var found Lock
 	take := func(left Lock) error {
+		found = left
 		if left.Run == holder.Run && h.contact.losses.Load() > 0 { // The answer to the first request was lost.
 			return nil
 		}
@@ -290,7 +292,7 @@ func (x *execution) lockHost(ctx context.Context, h *hostState, holder Holder) e
 	case err == nil:
 		h.lock = &hostLock{holder: holder}
 		h.lock.session.Store(&held)
-		return x.checkSameHost(held)
+		return x.checkSameHost(held, found)
 	default:
 		err = fmt.Errorf("lock: %w", err)
 	}

@@ -59,9 +59,11 @@ func (x *execution) wasRefused(hosts []*hostState) bool {
 // continuesRun reports whether the run resumes another or rolls it back.
 func (x *execution) continuesRun() bool { return x.plan.Run.Operation != "" || x.undoes != "" }
 
-// checkSameHost returns an error if a resume or a rollback finds that the addresses of its hosts have moved.
-func (x *execution) checkSameHost(held Held) error {
-	if lock, ok := held.(takenOverLock); ok && x.continuesRun() && !x.Lock.Break {
+// checkSameHost returns an error if a resume or a rollback finds that the addresses of its hosts have moved. left is the
+// lock that it has taken over, if any. That of an unrelated run proves nothing, because its inventory may have other names.
+func (x *execution) checkSameHost(held Held, left Lock) error {
+	isOwnLock := x.continuesRun() && left.Run != "" && x.Lock.isRelated(left.Run)
+	if lock, ok := held.(takenOverLock); ok && isOwnLock && !x.Lock.Break {
 		return lock.CheckSameHost()
 	}
 	return nil

@@ -107,7 +107,7 @@ func (l *link) logInAgain(ctx context.Context) (*remote, error) {
 	return newRemote(clients, l.opt.KeepAlive), nil
 }
 
-// checkSameMachine returns an error if a new connection leads to another machine than the first one did. Clones may
+// checkSameMachine returns an error if a new connection may lead to another machine than the first one did. Clones may
 // share a host key, and an address may move between them. Nothing is changed before this is known.
 func (h *Host) checkSameMachine(ctx context.Context, r *remote) error {
 	unproven := &Host{name: h.name, user: h.user, sudo: h.sudo, timeout: h.timeout, transport: r}
@@ -125,13 +125,18 @@ func (h *Host) checkSameMachine(ctx context.Context, r *remote) error {
 			return lock.checkHost(h.name)
 		}
 	}
-	if hello.identity != h.identity {
-		return otherMachine(h.name, display.Line(hello.identity.hostname))
+	hostname := display.Line(hello.identity.hostname)
+	switch {
+	case hello.identity.machineID != h.identity.machineID:
+		return otherMachine(h.name, hostname)
+	case hello.identity.hostname != h.identity.hostname: // Clones often share the machine ID too.
+		return otherMachineError{display.Errorf("%s now has the host name %s, so it was either renamed, or its address leads to a clone; "+
+			"make sure that it is the same machine before you go on", h.name, hostname)}
 	}
 	return nil
 }
 
-// otherMachineError says that the address of a host has moved.
+// otherMachineError says that the address of a host has moved, or may have.
 type otherMachineError struct{ error }
 
 func otherMachine(name, other string) error {

@@ -213,14 +213,15 @@ func TestAReconnectOnlyAcceptsTheSameMachine(t *testing.T) {
 		identity, lock string
 		hasLocked      bool
 		isSame         bool
+		isInDoubt      bool
 	}{
 		"nothing has changed":             {identity: firstIdentity, isSame: true},
 		"the host name has got a domain":  {identity: "M1.example.com 0123", isSame: true},
-		"the host name differs":           {identity: "m2 0123"},
+		"the host name differs":           {identity: "m2 0123", isInDoubt: true},
 		"the machine ID differs":          {identity: "m1 4567"},
 		"a renamed host has the lock":     {identity: "new 0123", hasLocked: true, lock: lockOf("r1", "m1"), isSame: true},
 		"a clone has the lock of m2":      {identity: firstIdentity, hasLocked: true, lock: lockOf("r1", "m2")},
-		"the lock of another run is void": {identity: "m2 0123", hasLocked: true, lock: lockOf("r2", "m1")},
+		"the lock of another run is void": {identity: "m2 0123", hasLocked: true, lock: lockOf("r2", "m1"), isInDoubt: true},
 		"the lock was emptied":            {identity: firstIdentity, hasLocked: true, isSame: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -235,7 +236,11 @@ func TestAReconnectOnlyAcceptsTheSameMachine(t *testing.T) {
 				require.NoError(t, err)
 				return
 			}
-			require.ErrorContains(t, err, "the address of m1 now leads to another machine")
+			if c.isInDoubt {
+				require.ErrorContains(t, err, "m1 now has the host name m2, so it was either renamed, or")
+			} else {
+				require.ErrorContains(t, err, "the address of m1 now leads to another machine")
+			}
 			require.False(t, mayRetry)
 			require.Error(t, h.Lost(), "no request may go to that machine")
 		})
