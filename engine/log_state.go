@@ -103,6 +103,8 @@ func (op *loggedOperation) add(e Event, spec Spec) {
 		op.addHostEvent(e)
 	case stepRechecked:
 		op.host(e.Host).addRecheck(e)
+	case Reconnected:
+		op.endCommandsOn(e.Host)
 	default:
 		if e.Step != "" {
 			op.addStepEvent(e)

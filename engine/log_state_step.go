@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -26,6 +27,7 @@ type loggedStep struct {
 	unverified   bool // The step has not succeeded since it last began a change.
 	losses       int  // The step was cut off so often in a row because its host was lost.
 	endedUnseen  bool // see resume.History
+	mayBeRunning bool // Its last Apply or Revert was cut off, and nothing is known to have ended that.
 	harmless     bool // see Event.Harmless
 	reverted     bool
 	wroteFiles   bool // see resume.History
@@ -103,7 +105,7 @@ func (op *loggedOperation) workOnStep(s *loggedStep, e Event) {
 			s.losses++
 		}
 		if op.sawApplyEnd(s, e) {
-			s.uncertain = false
+			s.uncertain, s.mayBeRunning = false, false
 		}
 	case FileWritten:
 		s.addWrittenFile(e)
@@ -139,6 +141,7 @@ func (op *loggedOperation) beginChange(s *loggedStep, e Event) {
 	s.revertGaveUp = false
 	s.uncertain = true
 	s.unverified = true
+	s.mayBeRunning = true
 }
 
 // addWrittenFile records the hash that a file had before the step first wrote it.
@@ -167,6 +170,7 @@ func (op *loggedOperation) endStep(s *loggedStep, e Event) {
 		s.unverified = false
 	}
 	s.endedUnseen = e.Ended
+	s.mayBeRunning = s.mayBeRunning && s.uncertain && !s.endedUnseen
 	s.losses++
 	if !e.Lost {
 		s.losses = 0
@@ -224,6 +228,7 @@ func (op *loggedOperation) revertStep(s *loggedStep, e Event) {
 	s.PassedAt = op.eventNumber
 	s.revertGaveUp = onlyThisStep && e.Kind == RevertFailed && !e.CutOff
 	s.uncertain = e.Kind != StepReverted && !s.revertGaveUp
+	s.mayBeRunning = e.Kind == StepReverting || e.CutOff
 	s.findings = slices.Concat(s.findings, e.Findings)
 	if e.Kind == StepReverted {
 		s.applied = nil
@@ -232,6 +237,17 @@ func (op *loggedOperation) revertStep(s *loggedStep, e Event) {
 	if !onlyThisStep {
 		s.UndoneAt = op.eventNumber
 		op.reopenPlay(s.play, e.Host)
+	}
+}
+
+// endCommandsOn records that a run has reconnected to a machine. To take its lock back has ended the commands there.
+func (op *loggedOperation) endCommandsOn(machine string) {
+	for name, h := range op.hosts {
+		for _, s := range h.steps {
+			if cmp.Or(s.on, name) == machine {
+				s.mayBeRunning = false
+			}
+		}
 	}
 }
 
@@ -248,6 +264,8 @@ func (op *loggedOperation) addRollbackEvent(e Event) {
 			op.revertStep(undone, Event{Kind: StepReverting, Host: e.Host})
 		case StepChanged, StepOK:
 			op.revertStep(undone, Event{Kind: StepReverted, Host: e.Host})
+		case StepFailed:
+			undone.mayBeRunning = undone.mayBeRunning && e.CutOff
 		}
 	}
 	if play, step, closes := strings.Cut(e.Closes, "/"); closes {

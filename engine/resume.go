@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -94,7 +95,8 @@ func (p *Plan) Remaining(before Past) *Plan {
 	}
 	slices.Sort(out.past.finished)
 	for _, key := range decisions.Questions {
-		out.past.questions = append(out.past.questions, newQuestion(key, before.state().step(key.Host, key.Step)))
+		logged := before.state().step(key.Host, key.Step)
+		out.past.questions = append(out.past.questions, newQuestion(key, logged, p.registry[logged.action]))
 	}
 	return &out
 }
@@ -181,13 +183,15 @@ type question struct {
 	on      string // see PlannedStep.On
 	command string
 
+	runningOn string // Its program may still be running on this machine. It is "" if that is ruled out.
+
 	// If none of these is set, the command itself was cut off.
 	precedesLoss  bool
 	filesRestored bool
 	undoFailed    bool
 }
 
-func newQuestion(key resume.StepKey, logged *loggedStep) question {
+func newQuestion(key resume.StepKey, logged *loggedStep, spec Spec) question {
 	q := question{
 		step:          key.Host + "/" + key.Step,
 		on:            logged.on,
@@ -198,6 +202,13 @@ func newQuestion(key resume.StepKey, logged *loggedStep) question {
 	}
 	if len(logged.intent) > 0 {
 		q.command = logged.intent[0].Subject
+	}
+	switch {
+	case !logged.mayBeRunning:
+	case spec.Program != "":
+		q.runningOn = Controller
+	case spec.Watch != nil: // Any other action, such as a request, starts no program.
+		q.runningOn = cmp.Or(logged.on, key.Host)
 	}
 	return q
 }
@@ -239,6 +250,9 @@ func (p *Plan) Undecided(flag string) error {
 	for _, q := range p.past.questions {
 		e.Steps = append(e.Steps, q.step)
 		e.text += q.String() + "\n"
+		if q.runningOn != "" {
+			e.text += display.Message("it may still be running on %s; look for it there with 'ps -ef', and wait until it has ended", q.runningOn) + "\n"
+		}
 	}
 	ifDone := p.resumeWith(flag, "--done", e.Steps...)
 	ifNot := p.resumeWith(flag, "--again", e.Steps...)

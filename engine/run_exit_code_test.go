@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"certbook/engine"
@@ -119,6 +120,61 @@ func TestARepeatedStepOnlyRunsTheCommandsThatHaveNotEnded(t *testing.T) {
 			}
 			require.Equal(t, 1, f.count("m1 reload first"))
 			require.Equal(t, c.secondStarts, f.count("m1 reload second"))
+		})
+	}
+}
+
+func TestAResumedChangeDoesNotGetTheExitCodeOfTheEarlierRun(t *testing.T) {
+	n := newNetwork()
+	c := compiler(t, one("  - {id: a, action: put, with: {key: a}}\n"))
+	c.Registry["put"] = engine.Spec{New: func(engine.Workspace) engine.Action { return &reloadingAction{} }}
+	plan, err := c.Compile()
+	require.NoError(t, err)
+	n.away = errCutOff
+	n.cutOnce("reload second", 0)
+	require.Error(t, n.run(t, plan).Err)
+
+	n.away, n.log = nil, nil
+	clear(n.gone)
+	rest := plan.Remaining(n.past(t, &engine.Past{}))
+	rest.Run.ID = "run-2"
+	require.NoError(t, n.run(t, rest).Err)
+	require.Equal(t, 1, n.starts("m1 reload second"))
+}
+
+func TestAQuestionSaysIfItsProgramMayStillBeRunning(t *testing.T) {
+	const notice = "it may still be running on m1; look for it there with 'ps -ef'"
+	for name, c := range map[string]struct {
+		isProgram bool
+		away      error
+		code      int
+		isTold    bool
+	}{
+		"its host has stayed away":      {isProgram: true, away: errCutOff, code: unfinished, isTold: true},
+		"the reconnection has ended it": {isProgram: true, code: unfinished},
+		"its host has seen it end":      {isProgram: true},
+		"it is a request":               {away: errCutOff, code: unfinished},
+	} {
+		t.Run(name, func(t *testing.T) {
+			spec := engine.Spec{New: func(engine.Workspace) engine.Action { return &onceAction{} }, Outputs: seen{}}
+			if c.isProgram {
+				spec.Watch = func(_ context.Context, _ engine.Host, _ string, _ []engine.Attempt, run func()) ([]string, error) {
+					run()
+					return nil, nil
+				}
+			}
+			book := compiler(t, one("  - {id: it, action: once, with: {key: it, needs_output: true}}\n"))
+			book.Registry["once"] = spec
+			plan, err := book.Compile()
+			require.NoError(t, err)
+			n := newNetwork()
+			n.away = c.away
+			n.cutOnce("say it", c.code)
+			require.Error(t, n.run(t, plan).Err)
+
+			question := plan.Remaining(n.past(t, &engine.Past{})).Undecided("")
+			require.ErrorContains(t, question, "m1/it was cut off")
+			require.Equal(t, c.isTold, strings.Contains(question.Error(), notice), question)
 		})
 	}
 }
