@@ -5,6 +5,7 @@ package customizing_test
 import (
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"certbook/actions/node/nodetest"
@@ -31,7 +32,12 @@ func TestExamplesRestoreTheStateThatTheyFound(t *testing.T) {
 			}
 			requireStateAfter := func(command ...string) {
 				t.Helper()
-				s.Exits(t, 0, append([]string{"certbook"}, command...)...)
+				out := s.Exits(t, 0, append([]string{"certbook"}, command...)...)
+				if command[0] != "rollback" {
+					_, warnings, _ := strings.Cut(out, "Warnings:")
+					require.Equal(t, state == "maint", strings.Contains(warnings, "m1 was cordoned before this run"), out)
+					require.Equal(t, state == "maint", strings.Contains(warnings, "m1 was out of the load balancer"), out)
+				}
 				_, err := os.Stat(s.Dir + "/cordoned")
 				require.Equal(t, state == "maint", err == nil, "cordoned")
 				require.Equal(t, state, nodetest.Text(t, s.Dir+"/admin_state"))

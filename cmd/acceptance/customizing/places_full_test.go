@@ -100,7 +100,7 @@ func TestProductionExampleOnTheSandbox(t *testing.T) {
 	// The rollback of a rotation skips the rules, but puts back the master that the killed run has left out.
 	s.Exits(t, -1, command(killAt("step-started m1/trust_restart"), "rotate-ca", windowIsOpen)...)
 	logs := s.Runs().Logs()
-	require.Contains(t, s.Exits(t, 0, "certbook", "rollback", "--yes", logs[len(logs)-1]), "are skipped: window, snapshot, cordoned, drain, servers, leave")
+	require.Contains(t, s.Exits(t, 0, "certbook", "rollback", "--yes", logs[len(logs)-1]), "are skipped: window, snapshot, cordoned, stays_cordoned, drain, servers, leave")
 	want = slices.Concat([]string{"snapshot"}, protected("m1"))
 	require.Equal(t, want, s.Told(t)[:len(want)])
 

@@ -17,6 +17,16 @@ insert:
           read_only: true
           log_output: true    # A resumed run needs the first answer.
 
+      # Certbook cannot tell who has cordoned the node, so the summary reminds you of it.
+      - id: stays_cordoned
+        action: assert
+        when: not steps.cordoned.skipped && trim(steps.cordoned.stdout) == "true"
+        with:
+          that: true
+          warning: >-
+            ${change.node} was cordoned before this run, and stays cordoned; a cancelled run may have left it so;
+            if nobody needs that, run 'kubectl uncordon ${change.node}'
+
       - id: drain
         action: run-command
         when: '"masters" in host.groups && not change.down'

@@ -55,6 +55,16 @@ insert:
           read_only: true
           log_output: true    # A resumed run needs the first answer.
 
+      # Certbook cannot tell who has cordoned the node, so the summary reminds you of it.
+      - id: stays_cordoned
+        action: assert
+        when: not steps.cordoned.skipped && trim(steps.cordoned.stdout) == "true"
+        with:
+          that: true
+          warning: >-
+            ${change.node} was cordoned before this run, and stays cordoned; a cancelled run may have left it so;
+            if nobody needs that, run 'kubectl uncordon ${change.node}'
+
       - id: drain
         action: run-command
         when: vars.careful && "masters" in host.groups && not change.down
@@ -93,6 +103,15 @@ insert:
           failed_when: rc != 0 || trim(stdout) != ""    # haproxy only answers to refuse.
           log_output: true
           harmless: true
+
+      - id: stays_out
+        action: assert
+        when: not steps.servers.skipped && split(split(steps.servers.stdout, " " + host.name + " ")[1], " ")[2] not in ["0", "4"]
+        with:
+          that: true
+          warning: >-
+            ${host.name} was out of the load balancer before this run, and stays out; a cancelled run may have left it so;
+            if nobody needs that, tell haproxy 'set server ${vars.backend}/${host.name} state ready'
 
   # These steps also run after a failure, and after a run that was killed is
   # resumed or rolled back. That is why drain and leave are harmless.

@@ -26,7 +26,16 @@ insert:
           headers: {Authorization: "Basic ${toBase64(vars.haproxy_login)}"}
           log_output: true    # A resumed run needs the first answer.
 
-      # A server that somebody has set to drain or maint stays so.
+      # A server that somebody has set to drain or maint stays so, and the summary reminds you of it.
+      - id: stays_out
+        action: assert
+        when: not steps.server.skipped && fromJSON(steps.server.body).admin_state in ["drain", "maint"]
+        with:
+          that: true
+          warning: >-
+            ${host.name} was out of the load balancer before this run, and stays out; a cancelled run may have left it so;
+            if nobody needs that, set the server ${vars.backend}/${host.name} to ready
+
       - id: leave
         action: http-request
         when: not steps.server.skipped && fromJSON(steps.server.body).admin_state not in ["drain", "maint"]
