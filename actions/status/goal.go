@@ -124,7 +124,7 @@ func (s Stopped) goal(scope advice.Scope) goal {
 	in := s.invocation()
 	g := goal{operation: s.Operation, finish: s.Finish(scope), needsFix: s.hasFailed()}
 	g.goesBack = g.finish.Verb == advice.VerbRollback || backsOut(in)
-	leavesNothing := !s.Halfway && leavesNoChange(last.Outcome)
+	leavesNothing := !s.Halfway && leavesNoChange(last.Outcome) && !s.rulesOutNewRun()
 	switch {
 	case s.isHeldBack():
 		if last.Origin.Undoes == "" && !last.Origin.Repair.HasCommand() {
@@ -203,7 +203,7 @@ func (s Stopped) alternativeToResume(scope advice.Scope) advice.Advice {
 	switch {
 	case hasReplaced:
 		return s.Undo(scope)
-	case isOwnPlaybook(in) && s.hasFailed():
+	case isOwnPlaybook(in) && s.hasFailed() && !s.rulesOutNewRun():
 		return again(in, scope).After(display.Message("or, if you have to edit the playbook, start a new run"))
 	}
 	return advice.Advice{}
@@ -224,7 +224,7 @@ func (s Stopped) newRun(scope advice.Scope) advice.Advice {
 // namingCleanup adds to the advice to use --break-lock that the operation has not cleaned up, if that is so.
 func (s Stopped) namingCleanup(a advice.Advice) advice.Advice {
 	wasKilled := s.Last().Finished.IsZero()
-	if wasKilled || len(s.Attempts.MissedCleanups(s.Last().Cluster().Has)) > 0 {
+	if wasKilled || s.hasMissedCleanup() {
 		a.Text = display.Message("%s (the cleanup of the old run has not run, so a node may still be drained)", a.Text)
 	}
 	return a

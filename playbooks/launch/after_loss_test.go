@@ -193,3 +193,14 @@ func TestFaultsOfARun(t *testing.T) {
 	}
 	assert.True(t, faultsIn().hasOther, "the run was killed")
 }
+
+func TestARunThatMayHaveRebootedItsHostIsResumed(t *testing.T) {
+	const reboot = "{id: reboot, action: run-command, with: {argv: [touch, DIR/rebooting], harmless: true}}"
+	o := newOutage(t, reboot, lookAtHost)
+	next := o.fail(true).Next
+	require.Len(t, next, 1)
+	assert.Contains(t, next[0], "certbook resume")
+
+	assert.Contains(t, newOutage(t, reboot, lookAtHost).fail(false).Next[0], "try again", "no host was lost")
+	assert.Contains(t, newOutage(t, lookAtHost).fail(true).Next[0], "try again", "no step has acted")
+}

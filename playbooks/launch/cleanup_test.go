@@ -116,6 +116,22 @@ func TestMissedCleanupHoldsUpNewRuns(t *testing.T) {
 	require.Empty(t, job.missedCleanups(), "after rollback")
 }
 
+func TestNoNewRunIsAdvisedAfterAMissedCleanup(t *testing.T) {
+	for want, cleanup := range map[string][]string{"finish the run: certbook resume": {"uncordon"}, "try again: certbook run": nil} {
+		o := siteFiles(t, "")
+		job, err := New(o).Load(t.Context(), "renew")
+		require.NoError(t, err)
+		id := runLogger(t, o, "renew")(engine.Origin{},
+			engine.Event{Kind: engine.StepIntent, Host: "m1", Play: "renew", Step: "drain", Cleanup: cleanup},
+			engine.Event{Kind: engine.RunFinished, Outcome: engine.OutcomeUnchanged})
+		rep := &engine.Report{Outcome: engine.OutcomeUnchanged}
+		rep.Run.ID = id
+		next := job.adviser().Next(job.ending(&Result{Report: rep}), true)
+		require.Len(t, next, 1)
+		require.Contains(t, next[0], want)
+	}
+}
+
 func TestListThatHidesOtherCertificatesIsAnError(t *testing.T) {
 	const one, two = "{hosts: lb1, file: /one.pem, ca: ca}", "{hosts: lb1, file: /two.pem, ca: ca}"
 	list := func(entries string) string { return "vars: {other_certificates: [" + entries + "]}" }

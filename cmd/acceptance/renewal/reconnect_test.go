@@ -86,8 +86,8 @@ func (f farHosts) start(args ...string) *clitest.Process {
 	return clitest.Start(f.t, append(args, "--run-dir", f.path("runs"), "--ssh-config", "none")...)
 }
 
-func (f farHosts) run(flag string) *clitest.Process {
-	return f.start("run", f.path("book.yaml"), "-i", f.path("inventory.yaml"), flag)
+func (f farHosts) run(flags ...string) *clitest.Process {
+	return f.start(append([]string{"run", f.path("book.yaml"), "-i", f.path("inventory.yaml")}, flags...)...)
 }
 
 // awaitStart waits until blockScript has started so often.
@@ -341,6 +341,40 @@ func TestReconnectRefusesACloneOfTheHost(t *testing.T) {
 	require.NotZero(t, resumed.Ends(t))
 	require.Contains(t, resumed.Errors.String(), "now leads to another machine")
 	require.Len(t, f.read("starts"), 1)
+}
+
+func TestReconnectAdvisesAResumeAfterALostDrain(t *testing.T) {
+	f := newFarHosts(t, "1s", playOnM1("{place: before_host}", writesConf)+", finally: [{place: always_after_host}]")
+	f.write("drain.yaml", `{version: 1, insert: [
+  {at: before_host, steps: [{id: drain, action: run-command, with: {argv: [sh, DIR/block], harmless: true}}]},
+  {at: always_after_host, steps: [{id: uncordon, action: run-command, with: {argv: [touch, DIR/uncordoned], harmless: true}}]}]}`)
+	run := f.run("--yes", "-f", f.path("drain.yaml"))
+	bringBack := f.takeAway(run)
+	require.Equal(t, 1, run.Ends(t))
+	require.Contains(t, run.Errors.String(), "finish the run: certbook resume")
+	require.NotContains(t, run.Errors.String(), "certbook run")
+
+	bringBack()
+	require.Zero(t, f.start("resume", "--yes").Ends(t))
+	require.FileExists(t, f.path("uncordoned"))
+}
+
+func TestRollbackTakesOverALockWithAnotherNameForItsHost(t *testing.T) {
+	f := newFarHosts(t, "1s", playOnM1(writesConf))
+	require.Zero(t, f.run("--yes").Ends(t))
+	f.write("theirs.yaml", strings.Replace(f.read("direct.yaml"), "m1:", "node1:", 1))
+	f.write("other.yaml", "{version: 1, name: other, plays: [{name: play, hosts: node1, steps: ["+blocksQuery+", "+writesConf+"]}]}")
+	other := clitest.Start(t, "run", f.path("other.yaml"), "-i", f.path("theirs.yaml"), "--yes", "--run-dir", t.TempDir(), "--ssh-config", "none")
+	f.awaitStart(other, 1)
+	other.Interrupts(t, syscall.SIGKILL)
+	other.Ends(t)
+
+	runs, err := filepath.Glob(f.path("runs/2*"))
+	require.NoError(t, err)
+	rollback := f.start("rollback", filepath.Base(runs[0]), "--yes")
+	require.Zero(t, rollback.Ends(t), rollback.Errors.String())
+	require.Contains(t, rollback.Errors.String(), "lock taken over")
+	require.NoFileExists(t, f.path("conf-m1"))
 }
 
 func TestReconnectKeepsTheJumpHost(t *testing.T) {
