@@ -18,7 +18,13 @@ var builtInActions = sync.OnceValue(func() engine.Registry { return actions.Regi
 
 func isGuard(step schema.Step) bool {
 	spec := builtInActions()[step.Action.Value]
-	return spec.Postpones || spec.IsGate != nil
+	return (spec.Postpones || spec.IsGate != nil) && !onlyWarns(step)
+}
+
+// onlyWarns reports whether a step is an assertion that always holds, and so only gives its warning.
+func onlyWarns(step schema.Step) bool {
+	that := step.With["that"]
+	return step.Action.Value == "assert" && !that.IsNull() && that.Plain() == true
 }
 
 // guards returns the guards that the user's overlays insert, except those that an overlay disables.

@@ -67,6 +67,7 @@ func TestGuardsThatCannotBePlacedAreNamed(t *testing.T) {
 		"optional":                 {"rotate-ca", "insert: [{before: gate, optional: true, " + approval + "}]", false, true},
 		"in a play":                {"rotate-ca", "insert: [{before: survey, plays: [{name: ask, hosts: masters, " + approval + "}]}]", true, true},
 		"a playbook has no places": {own, "insert: [{at: before_host, " + approval + "}]", true, true},
+		"it only warns":            {own, "insert: [{at: before_host, steps: [{id: approve, action: assert, with: {that: true, warning: w}}]}]", true, false},
 		"at a place":               {"rotate-ca", "insert: [{at: before_host, " + approval + "}]", true, false},
 		"in its own playbook":      {"renew", "insert: [{before: gate, " + approval + "}]", true, false},
 		"in a check":               {"check", "insert: [{before: gate, " + approval + "}]", true, false},
