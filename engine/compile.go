@@ -331,6 +331,6 @@ func (b *builder) addVariableOrigins(problem *schema.Diagnostic) {
 
 // maskSecrets removes secrets from an error, because errors quote values from the documents.
 func (b *builder) maskSecrets(problem *schema.Diagnostic) {
-	problem.Message, _ = b.plan.secrets.Mask(problem.Message)
-	problem.Hint, _ = b.plan.secrets.Mask(problem.Hint)
+	problem.Message, _ = b.plan.secrets.HideKnown(problem.Message)
+	problem.Hint, _ = b.plan.secrets.HideKnown(problem.Hint)
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"certbook/engine/language"
@@ -167,12 +168,20 @@ func itemName(item any, index int) string {
 	if number, ok := item.(int); ok {
 		name = strconv.Itoa(number)
 	}
-	_, hidden := schema.Redact("", name)
 	isShortLine := name == display.Line(name) && utf8.RuneCountInString(name) <= maxItemNameLength
-	if name == "" || !isShortLine || len(hidden) > 0 {
-		return fmt.Sprintf("item %d", index+1)
+	if name == "" || !isShortLine || mayHavePassword(name) {
+		return itemNumber(index)
 	}
 	return name
+}
+
+func itemNumber(index int) string { return fmt.Sprintf("item %d", index+1) }
+
+// mayHavePassword reports whether an item would have a password as an argument of an unknown program. Stored logs
+// name the steps after their items, so the answer must not change if Certbook gets to know a program.
+func mayHavePassword(item string) bool {
+	shown, _ := schema.Redact("", "program "+item+")") // The log sees the item with the end of its step's ID.
+	return strings.Contains(shown, "REDACTED")
 }
 
 // resultTypes returns the types of a step's result in expressions.

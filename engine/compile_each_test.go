@@ -98,6 +98,29 @@ func TestEachResumed(t *testing.T) {
 	require.Equal(t, "m1 say b, m1 say c, m1 set 3", w.did())
 }
 
+// An earlier release has logged the item in the ID of its step, because it has found no password there.
+func TestResumeFindsAnItemThatNowHasANumber(t *testing.T) {
+	const plays = `plays:
+- name: p
+  hosts: m1
+  on_failure: stop
+  steps:
+  - {id: say, action: command, each: [{name: a, key: a}, {name: "lftp -u ops,Plum7", key: b}, {key: c}], with: {key: "${item.key}"}}
+`
+	w := newWorld()
+	w.fail["m1 say c"] = 1
+	require.Error(t, w.run(t, plays).Err)
+	require.Contains(t, w.story("m1"), "say (item 2):changed")
+	for i := range w.events {
+		if w.events[i].Step == "say (item 2)" {
+			w.events[i].Step = "say (lftp -u ops,Plum7)"
+		}
+	}
+	past := &engine.Past{}
+	require.NoError(t, w.again(t, plays, past).Err)
+	require.Equal(t, "m1 say c", w.did())
+}
+
 // TestEachWithMappings: a key that only some items have can be used with a default.
 func TestEachWithMappings(t *testing.T) {
 	w := newWorld()

@@ -63,6 +63,8 @@ type loggedHost struct {
 	steps map[string]*loggedStep // by ID
 	due   time.Time              // the last that any step has reported
 
+	itemIDs itemIDs
+
 	timeline
 }
 
@@ -96,6 +98,9 @@ func newLoggedOperation() *loggedOperation {
 // add folds the next event into the state. spec describes the event's action; it is zero if that is unknown.
 func (op *loggedOperation) add(e Event, spec Spec) {
 	op.eventNumber++
+	if e.Step != "" {
+		e = op.host(e.Host).itemIDs.translate(e)
+	}
 	switch e.Kind {
 	case RunStarted, PlayStarted, BatchStarted, Interrupted, Notified, RunFinished:
 		op.addRunEvent(e)

@@ -258,6 +258,9 @@ func (op *loggedOperation) addRollbackEvent(e Event) {
 	if e.Kind == RunStarted {
 		op.attempt.startedAt = op.eventNumber
 	}
+	if h := op.hosts[e.Host]; h != nil {
+		e = h.itemIDs.translate(e)
+	}
 	if undone := op.step(e.Host, e.Undoes); undone != nil {
 		switch e.Kind {
 		case StepIntent:

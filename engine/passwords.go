@@ -14,6 +14,7 @@ import (
 func addPasswords(known *secret.Set, source string, args map[string]schema.Value) {
 	for _, name := range []string{"argv", "undo", "env", "url"} {
 		known.AddCommand(source, commandLineOf(args[name]))
+		known.AddWords(source, wordsOf(args[name]))
 	}
 }
 
@@ -41,12 +42,14 @@ func (p *Plan) Redact(text string) string {
 }
 
 // commandLineOf returns the items of an argument as a command line. It is "" for a missing argument.
-func commandLineOf(argument schema.Value) string {
-	var command Command
+func commandLineOf(argument schema.Value) string { return Command{Argv: wordsOf(argument)}.Line() }
+
+// wordsOf returns the items of an argument. A missing argument has none.
+func wordsOf(argument schema.Value) (words []string) {
 	for _, word := range argument.Items() {
-		command.Argv = append(command.Argv, word.Node.Value)
+		words = append(words, word.Node.Value)
 	}
-	return command.Line()
+	return words
 }
 
 // quotesUser reports whether the changes and outputs of an action are a user's command or text. Those of other actions

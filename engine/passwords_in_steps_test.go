@@ -25,12 +25,17 @@ func (*loginAction) Check(context.Context, engine.Probe) (engine.Result, error) 
 
 func TestPlanKnowsThePasswordsOfItsCommandsAndAddresses(t *testing.T) {
 	for with, want := range map[string]string{
-		"argv: [curl, -u, 'ops:two Words', lb]": "login=REDACTED",
-		"undo: [curl, -u, 'ops:two Words', lb]": "login=REDACTED",
-		"env: ['TOKEN=\"two Words\"']":          "login=REDACTED",
-		"argv: [echo, 'ops:two Words']":         "login=two Words",
-		"note: curl -u 'ops:two Words' lb":      "login=two Words",
-		"url: 'https://ops:Words@lb/'":          "login=two REDACTED",
+		"argv: [curl, -u, 'ops:two Words', lb]":    "login=REDACTED",
+		"undo: [curl, -u, 'ops:two Words', lb]":    "login=REDACTED",
+		"env: ['TOKEN=\"two Words\"']":             "login=REDACTED",
+		"argv: [lb, --password=two Words]":         "login=REDACTED",
+		"env: [PASSWORD=two Words]":                "login=REDACTED",
+		`argv: [sh, -c, "lb --token 'two Words'"]`: "login=REDACTED",
+		"argv: [sh, -c, TOKEN=two Words]":          "login=two Words",
+		`argv: [sh, -c, "grep 'token='two Words"]`: "login=two Words",
+		"argv: [echo, 'ops:two Words']":            "login=two Words",
+		"note: curl -u 'ops:two Words' lb":         "login=two Words",
+		"url: 'https://ops:Words@lb/'":             "login=two REDACTED",
 	} {
 		c := compiler(t, one("  - {id: a, action: login, with: {"+with+"}}\n"))
 		c.Registry["login"] = engine.Spec{New: func(engine.Workspace) engine.Action { return &loginAction{} }}

@@ -134,7 +134,10 @@ func (a remainsAction) Check(context.Context, Probe) (Result, error) {
 	}
 	s.h.dirty = true
 	argv := append([]string{"rollback", s.undoes}, doneFlags...)
-	command := display.Command("certbook " + Command{Argv: argv}.Line() + s.Lock.Flag)
+	// The report would replace an error that has a password, and so lose the flags of a noUndoError.
+	steps, _ = s.secrets.CleanProse("", steps)
+	flags, _ := s.secrets.CleanProse("", s.Lock.Flag)
+	command := display.Command("certbook " + Command{Argv: argv}.Line() + flags)
 	if hasFailedUndo { // That may work on another try.
 		return Result{}, errors.New(display.Message(
 			"the files were restored, but the undo of these steps has failed or does not exist: %s; "+

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"regexp"
 	"strings"
 
 	"certbook/schema/lazy"
@@ -15,7 +16,7 @@ func Redact(key, text string) (clean string, hidden []string) {
 		hidden = append(hidden, value)
 		return redacted
 	}
-	if strings.Contains(text, ":") {
+	if strings.ContainsAny(text, ":,%") {
 		text = replaceLogins(text, hide)
 	}
 	clean = replaceSecrets(key, text, hide)
@@ -24,9 +25,14 @@ func Redact(key, text string) (clean string, hidden []string) {
 
 // These are the parts of the expressions below, in which each group captures a password.
 const (
-	loginFlag   = `(?:-[a-zA-Z]{0,5}[uU]|--(?:proxy-)?user|--creds)`
-	loginName   = `[\pL\d_.@\\${}-]*(?:\b\+[\w.@-]+)?:`
+	longFlag    = `--(?:(?:proxy-)?user|(?:[a-z]+-)?creds)`
+	loginFlag   = `(?:(?:-[a-zA-Z]{0,5}[uU]|` + longFlag + `)(?:=|["']?,?\s+)|-[uU])`
 	nestedQuote = `'\\''` // This is a single quote in a word that is itself in single quotes.
+
+	loginName = `[\pL\d_.@\\${}-]*(?:\b\+[\w.@-]+)?:`
+	lftpName  = `[\pL\d_.@\\${}-]+,`
+	sambaName = `(?:[\pL\d_.@\\/$-]|\$\{[\w.]+\})+%`
+	anyName   = `(?:` + loginName + `|` + sambaName + `)`
 
 	untilSingleQuote = `((?:` + nestedQuote + `|[^'])*)`
 	untilEndOfWord   = `((?:` + nestedQuote + `.*?` + nestedQuote + `|"[^"\s,\]][^"]*"|[^\s'";&|])+|'[^']*')`
@@ -36,48 +42,32 @@ var (
 	// loginInURL only accepts a slash in a password that does not begin like a port.
 	loginInURL = lazy.Regexp(`^://[^\s/:"\[]*:(?:([^\s/"]+)|([^\s"@\d$][^\s"@]*))@`)
 
-	loginAfterFlag = lazy.Regexp(`^(?:` + loginFlag + `(?:=|["']?,?\s+)|-u)(?:` +
-		nestedQuote + loginName + `(.*?)` + nestedQuote +
-		`|'` + loginName + untilSingleQuote +
-		`|"` + loginName + `((?:\\.|[^"\\])*)` +
-		`|` + loginName + untilEndOfWord + `)`)
+	loginAfterFlag = passwordAfter(anyName)
+	loginOfLFTP    = passwordAfter(lftpName)
+
+	// tokenAfterFlag matches -u TOKEN:, where a token takes the place of the name, and the password is empty.
+	tokenAfterFlag = lazy.Regexp(`^(?:` + loginFlag + `(?:` + nestedQuote + `|["'])?|'(?:-u|--user=))([^\s'":;&|]+):+(?:[\s'",\];&|)]|$)`)
 
 	// loginInQuotedFlag matches a word such as '--user=ops:two words'.
-	loginInQuotedFlag = lazy.Regexp(`^'(?:-u|--(?:proxy-)?user=)` + loginName + untilSingleQuote)
+	loginInQuotedFlag = lazy.Regexp(`^'(?:-[uU]|` + longFlag + `=)` + anyName + untilSingleQuote)
 
 	loginInHeader = lazy.Regexp(`(?i)^authorization: ?(?:basic|bearer|token|apikey) ([\w.~+/-]+=*)`)
 
 	// noPassword matches what stands in the place of a password without being one: a variable of a shell or a playbook,
 	// the rest of a URL, a port with a query, or the tag of an image.
-	noPassword = lazy.Regexp(`^(?:"?\$(?:[{(]|[A-Z_][A-Z_\d]*(?:[\s"'@]|$))|//|\d+[?,]|[\w.-]+@sha256:)`)
+	noPassword = lazy.Regexp(`^(?:"?\$(?:[{(]|[A-Z_][A-Z_\d]*(?:[\s"'@]|:[\s"']|:?$))|//|\d+[?,]|[\w.-]+@sha256:)`)
+
+	// longToken matches a word that is too long and too irregular for the name of a user or a unit.
+	longToken = lazy.Regexp(`[a-zA-Z\d]{16}`)
 )
 
-// The flags -u and --user are not always followed by a login. These expressions are for [takesLogin].
-var (
-	earlierCommands = lazy.Regexp(`(?s)^.*(?:; |&& |\| |[^\\]\n)`)
-
-	programWithLogin = lazy.Regexp(`(?i)(?:curl|etcdctl)\b|\bctr .*\b(?:pull|push|fetch) `)
-
-	// programWithoutLogin matches a command up to a flag for a Kubernetes user, a user and a group, a time or a remote path.
-	programWithoutLogin = lazy.Regexp(`\b(?:` +
-		`(?:kubectl|certbook)` + plainWords + ` (?:config|kubeconfig|create|set|auth|get|apply|delete)` + plainWords +
-		`|(?:date|rsync|chpst|(?:docker|podman|nerdctl) (?:run|exec|create))(?: -\S+(?: \S*[/=]\S*)?)*) $`)
-
-	// flagWithName matches a flag with a value such as system:node:m1, oidc:jane@example.org or 1000:1000.
-	flagWithName = lazy.Regexp(`^'?(?:-\w*[uU]|--user)\W*(?:(?:system|oidc):[a-z][a-z\d:.@${}-]*|\d+:\d+)[:,\]'\\]*$`)
-)
-
-// plainWords matches arguments that cannot begin another command, as -- and quotes can.
-const plainWords = `(?: +-{0,2}[\w/.][^\s'"();|&]*)*`
-
-// takesLogin reports whether a flag with a value NAME:WORD has a password. The program in the text before it decides.
-// An unknown program may be a script that calls curl, so its value is only shown if that is plainly a user.
-func takesLogin(before, flagWithValue string) bool {
-	command := earlierCommands().ReplaceAllString(before, "")
-	if programWithLogin().MatchString(command) {
-		return true
-	}
-	return !programWithoutLogin().MatchString(command) && !flagWithName().MatchString(flagWithValue)
+// passwordAfter returns an expression for a flag, a name with its separator, and a password in any kind of quotes.
+func passwordAfter(name string) func() *regexp.Regexp {
+	return lazy.Regexp(`^` + loginFlag + `(?:` +
+		nestedQuote + name + `(.*?)` + nestedQuote +
+		`|'` + name + untilSingleQuote +
+		`|"` + name + `((?:\\.|[^"\\])*)` +
+		`|` + name + untilEndOfWord + `)`)
 }
 
 // replaceLogins replaces the password of each login in a URL, in a header or after a flag.
@@ -102,25 +92,47 @@ func replaceLogins(text string, replace func(string) string) string {
 func passwordAt(text string, at int) (from, to int) {
 	const longestLogin, longestCommand = 1000, 600
 	rest := text[at:min(len(text), at+longestLogin)]
-	var match []int
 	switch {
 	case strings.HasPrefix(rest, "://"):
-		match = loginInURL().FindStringSubmatchIndex(rest)
+		from, to = captured(loginInURL(), rest)
 	case strings.HasPrefix(rest[1:], "uthorization:"): // The name of a header may begin in either case.
-		match = loginInHeader().FindStringSubmatchIndex(rest)
-	case strings.HasPrefix(rest, "'-"):
-		match = loginInQuotedFlag().FindStringSubmatchIndex(rest)
-	case rest[0] == '-' && (at == 0 || !inWord[text[at-1]]):
-		line, _, _ := strings.Cut(rest, "\n")
-		match = loginAfterFlag().FindStringSubmatchIndex(line)
+		from, to = captured(loginInHeader(), rest)
+	case strings.HasPrefix(rest, "'-"), rest[0] == '-' && (at == 0 || !inWord[text[at-1]]):
+		from, to = passwordOfFlag(text[max(0, at-longestCommand):at], rest)
 	}
-	isFlag := rest[0] == '-' || rest[0] == '\''
-	if match != nil && isFlag && !takesLogin(text[max(0, at-longestCommand):at], rest[:match[1]]) {
+	return at + from, at + to
+}
+
+// passwordOfFlag returns the place of the password in a text that begins with a flag. before is what precedes that text.
+func passwordOfFlag(before, text string) (from, to int) {
+	line, _, _ := strings.Cut(text, "\n")
+	if text[0] == '\'' {
+		from, to = captured(loginInQuotedFlag(), text)
+	} else {
+		from, to = captured(loginAfterFlag(), line)
+	}
+	if from == to && strings.Contains(before, "lftp") { // Other programs, such as pgrep, take a list of users.
+		from, to = captured(loginOfLFTP(), line)
+	}
+	if strings.Trim(text[from:to], ":") == "" {
+		from, to = captured(tokenAfterFlag(), line)
+		// The colon may also belong to an error, as in "journalctl -u kubelet: exit status 1".
+		if !strings.Contains(before, "curl") && !longToken().MatchString(text[from:to]) {
+			return 0, 0
+		}
+	}
+	if from == to || isNoLogin(before, text) {
 		return 0, 0
 	}
+	return from, to
+}
+
+// captured returns the place of the first group that has matched. The place is empty if none has.
+func captured(expression *regexp.Regexp, text string) (from, to int) {
+	match := expression.FindStringSubmatchIndex(text)
 	for group := 2; group < len(match); group += 2 {
 		if match[group] >= 0 {
-			return at + match[group], at + match[group+1]
+			return match[group], match[group+1]
 		}
 	}
 	return 0, 0

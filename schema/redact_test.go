@@ -9,62 +9,137 @@ import (
 	"certbook/schema"
 )
 
-func TestRedactHidesThePasswordOfALogin(t *testing.T) {
-	// The password is between < and >.
-	for _, marked := range []string{
-		"curl https://ops:<hunter2>@lb:8443/a@b",
-		"https://kim@example.org:<p@ss:1>@lb/",
-		"redis://:<a/b+c>@db",
-		`{"url":"https://ops:<1>@lb","mail":"a@b"}`,
-		"curl -u ops:<1> https://lb:1/",
-		"curl -fsSu kim+ci@example.org:<hunter2>; true",
-		"curl -uops:<hunter2>: exit status 7",
-		"curl --user=ops:<hunter2> lb",
-		"curl --proxy-user ops:<hunter2>",
-		"curl '--user=ops:<two words>' lb",
-		`curl -u 'ops:<it'\''s $mine>' lb`,
-		`sh -c 'curl -u "ops:<two words>" lb'`,
-		`sh -c 'curl -u '\''ops:<two words>'\'' lb'`,
-		`sh -c 'curl -u ops:<'\''two words'\''> lb'`,
-		`sh -c 'curl lb -u $USER:<hunter2>'`,
-		`argv: [curl, -u, "ops:<hunter2>", lb]`,
-		"curl -H 'Authorization: Token <hunter2>' lb",
-		`curl -H "proxy-authorization:Basic <b3BzOjE=>" lb`,
-		"kubectl -n kube-system exec etcd-m1 -- etcdctl --user root:<changeme> get /",
-		"kubectl exec lb -- lbctl --user ops:<Plum7>",
-		`curl -H "X-Host: $(uname -n | cut -d. -f1)" -u admin:<sunshine> lb`,
-		"fetch.sh kubectl --user admin:<Plum7>",
-		"lb.sh -u admin:<correct-horse-battery>",
-		"kubectl get nodes; lbctl -u ops:<Plum7>",
-		"/usr/bin/curl -o kubectl \\\n  -u system:<manager> lb",
-		"ctr -n k8s.io images pull -u ops:<changeme> app",
-		"crictl pull --creds ops:<changeme> app",
-		"docker exec etcd etcdctl --user root:<hunter2> get /",
-	} {
-		before, rest, _ := strings.Cut(marked, "<")
-		password, after, _ := strings.Cut(rest, ">")
-		clean, hidden := schema.Redact("", before+password+after)
-		assert.Equal(t, before+"REDACTED"+after, clean)
-		assert.Equal(t, []string{password}, hidden)
-		_, hidden = schema.Redact("", clean)
-		assert.Empty(t, hidden, "a password is only counted once")
-		_, found := schema.Scrub("", before+password+after)
-		assert.Zero(t, found, "a file with %s can still be copied", marked)
-	}
+// commandLines has the passwords that must be hidden between < and >. A line without them must stay as it is.
+var commandLines = []string{
+	"curl https://ops:<hunter2>@lb:8443/a@b",
+	"https://kim@example.org:<p@ss:1>@lb/",
+	"redis://:<a/b+c>@db",
+	`{"url":"https://ops:<1>@lb","mail":"a@b"}`,
+	"curl -u ops:<1> https://lb:1/",
+	"curl -fsSu kim+ci@example.org:<hunter2>; true",
+	"curl -uops:<hunter2>: exit status 7",
+	"curl --user=ops:<hunter2> lb",
+	"curl --proxy-user ops:<hunter2>",
+	"curl '--user=ops:<two words>' lb",
+	`curl -u 'ops:<it'\''s $mine>' lb`,
+	`sh -c 'curl -u "ops:<two words>" lb'`,
+	`sh -c 'curl -u '\''ops:<two words>'\'' lb'`,
+	`sh -c 'curl -u ops:<'\''two words'\''> lb'`,
+	`sh -c 'curl lb -u $USER:<hunter2>'`,
+	`argv: [curl, -u, "ops:<hunter2>", lb]`,
+	"curl -H 'Authorization: Token <hunter2>' lb",
+	`curl -H "proxy-authorization:Basic <b3BzOjE=>" lb`,
+	"kubectl -n kube-system exec etcd-m1 -- etcdctl --user root:<changeme> get /",
+	"kubectl exec lb -- lbctl --user ops:<Plum7>",
+	`curl -H "X-Host: $(uname -n | cut -d. -f1)" -u admin:<sunshine> lb`,
+	"fetch.sh kubectl --user admin:<Plum7>",
+	"lb.sh -u admin:<correct-horse-battery>",
+	"kubectl get nodes; lbctl -u ops:<Plum7>",
+	"/usr/bin/curl -o kubectl \\\n  -u system:<manager> lb",
+	"ctr -n k8s.io images pull -u ops:<changeme> app",
+	"crictl pull --creds ops:<changeme> app",
+	"docker exec etcd etcdctl --user root:<hunter2> get /",
+
+	// These programs have logins in other forms.
+	"curl -u <Tok3n>: lb",
+	"curl lb -u <a/b+c=>:",
+	"curl lb -u <Tok3n>:: exit status 7",
+	`sh -c 'curl -u '\''<Tok3n>:'\'' lb'`,
+	`curl --user "<Tok3n>:" lb`,
+	"lb.sh -u <sk_0123456789abcdef>: drain",
+	"lftp -u ops,<Plum:7> lb",
+	"lftp -e 'ls; bye' -u 'ops,<two words>' lb",
+	"smbclient //lb/share -U CORP/ops%<Plum7> -c ls",
+	"smbclient -Uops%<Plum:7>",
+	`smbclient '--user=CORP\ops%<two words>'`,
+	"skopeo copy --dest-creds ops:<Plum7> a b",
+	"skopeo copy '--src-creds=ops:<two words>' a b",
+
+	// The program is in doubt, or the name of a known one is only an argument.
+	"sudo -u certbook lbctl set m1 drain -u admin:<Plum7>",
+	"sudo -u certbook lbctl set m1 --user admin:<Plum7>",
+	"sudo -u certbook kubeconfig --user admin:<Plum7>",
+	"lbctl --tool kubectl get --user admin:<Plum7>",
+	"lb-kubectl get --user admin:<Plum7>",
+	"kubectl lb set m1 --user admin:<Plum7>",
+	"kubectl get -u admin:<Plum7>",
+	"kubectl create x -- lb --user app:<staff>",
+	"lbctl set date -u admin:<Plum7>",
+	"lb.sh $(date -I) -u admin:<Plum7>",
+	"lb.sh \\\n  date -u admin:<Plum7>",
+	"curl -H 'Cookie: a=1; b=2' -u 1001:<123456> lb",
+	"curl -H 'Cookie: a=1; b=2' --user system:<kube-proxy> lb",
+	"curl -H 'X-Run: a; kubectl get' --user admin:<Plum7> lb",
+	"curl lb \\\n  -u 1000:<1000>",
+	"etcdctl --user system:<root>",
+	"ctr images pull -u 1000:<1000>",
+	"lb.sh -u 1000:<1000>",
+	"lb.sh --user system:<manager>",
+	"lb.sh --user oidc:<sunshine>",
+	"lb.sh -U ops:<Plum7>",
+	"docker run app lbctl -u app:<staff>",
+	"docker run --rm registry/lbctl -u app:<staff>",
+
+	// These name a user of Kubernetes.
+	"kubectl config set-context a --user=system:kube-scheduler",
+	"kubectl create rolebinding a --user oidc:Jane2",
+	"sudo /usr/bin/kubectl --kubeconfig /etc/kubernetes/admin.conf -n a create rolebinding a --user ci:prod",
+	"kubectl --user oidc:jane drain m1",
+	"kubectl create rolebinding a '--user=oidc:Jane Doe'",
+	"curl lb && kubectl get nodes --user=oidc:jane",
+	"step a: kubectl get nodes --user=oidc:jane: exit status 1",
+	"run 'sudo certbook kubeconfig -i hosts.yaml --user ci:prod'",
+	"grant.sh --user system:node:m1",
+	"grant.sh --user system:serviceaccount:shop:web",
+	"sh -c 'grant.sh --user=oidc:jane@example.org'",
+	"lb.sh '--user=system:kube-scheduler'",
+	`argv: [kubectl, "--user=system:kube-scheduler"]`,
+
+	// These only resemble a login.
+	"date -u +%H:%M",
+	"rsync -au m1:/etc/a .",
+	"chpst -u app:app run",
+	"docker run --rm -u 1000:1000 app",
+	`docker run --name a -v "$PWD:/a" -u 1000:1000 app`,
+	"ctr -n k8s.io run -u 1000:1000",
+	"curl lb; docker run -u app:staff",
+	"curl lb | docker run -u app:staff",
+	"curl lb\ndocker run -u app:staff",
+	"journalctl -u kube-controller-manager: exit status 1",
+	"journalctl -u ${unit%.service}",
+	"pgrep -u root,daemon haproxy",
+	"lb.sh file-u ops:Plum7",
+	"https://lb:8443/users/kim@example.org",
+	"https://lb:8443?to=a@b",
+	"https://[::1]:6443/a@b",
+	"ssh://ops@m1:22",
+	"docker://etcd:3.5@sha256:0a",
+	"probe -u https://lb",
+	"authorization: mode Webhook",
+	`curl -H "Authorization: Token $TOKEN"`,
+	`curl -u "ops:$PASSWORD" lb`,
+	`curl -u "$KEY:" lb`,
+	"curl -u ops:${vars.x}",
+	"curl --negotiate -u : lb",
+	"set -eu\na:b",
 }
 
-func TestRedactLeavesWhatOnlyResemblesALogin(t *testing.T) {
-	for _, text := range []string{
-		"date -u +%H:%M", "docker run --rm -u 1000:1000 app", "rsync -au m1:/etc/a .", "journalctl -u kubelet: exit status 1",
-		"https://lb:8443/users/kim@example.org", "https://lb:8443?to=a@b", "https://[::1]:6443/a@b", "ssh://ops@m1:22",
-		"kubectl config set-context a --user=system:kube-scheduler", "kubectl create rolebinding a --user oidc:Jane2",
-		"curl lb && kubectl get nodes --user=oidc:jane", "grant.sh --user system:node:m1", "sh -c 'grant.sh --user=oidc:jane@example.org'",
-		`argv: [kubectl, "--user=system:kube-scheduler"]`, "docker run --name a -u 1000:1000 app", "chpst -u app:app run",
-		"authorization: mode Webhook", `curl -H "Authorization: Token $TOKEN"`,
-		"docker://etcd:3.5@sha256:0a", "probe -u https://lb", `curl -u "ops:$PASSWORD" lb`, "curl -u ops:${vars.x}", "set -eu\na:b",
-	} {
-		clean, _ := schema.Redact("", text)
-		assert.Equal(t, text, clean)
+func TestRedactHidesThePasswordsOfCommandLines(t *testing.T) {
+	for _, marked := range commandLines {
+		before, rest, hasPassword := strings.Cut(marked, "<")
+		password, after, _ := strings.Cut(rest, ">")
+		line := before + password + after
+		clean, hidden := schema.Redact("", line)
+		if !hasPassword {
+			assert.Equal(t, line, clean)
+			continue
+		}
+		assert.Equal(t, before+"REDACTED"+after, clean)
+		assert.Equal(t, []string{password}, hidden, line)
+		_, hidden = schema.Redact("", clean)
+		assert.Empty(t, hidden, "the password in %s is only counted once", marked)
+		_, found := schema.Scrub("", line)
+		assert.Zero(t, found, "a file with %s can still be copied", marked)
 	}
 }
 
@@ -89,32 +164,6 @@ func TestRedactReturnsEveryValueThatItHides(t *testing.T) {
 	clean, hidden = schema.Redact("client_secret", "two words")
 	assert.Equal(t, "REDACTED", clean)
 	assert.Equal(t, []string{"two words"}, hidden)
-}
-
-func TestProgramBeforeAFlagDecidesWhetherItHasAPassword(t *testing.T) {
-	for line, hasPassword := range map[string]bool{
-		"curl -u 1000:1000":                    true,
-		"etcdctl --user system:root":           true,
-		"ctr images pull -u 1000:1000":         true,
-		"ctr run -u 1000:1000":                 false,
-		"lb.sh -u 1000:1000":                   false,
-		"lb.sh -u 1000:Plum7":                  true,
-		"lb.sh -u system:Plum7":                true,
-		"lb.sh -U ops:Plum7":                   true,
-		"lb.sh file-u ops:Plum7":               false,
-		"docker run -u app:staff":              false,
-		"docker run app lbctl -u app:staff":    true,
-		"kubectl create x -- lb -u app:staff":  true,
-		"curl lb; docker run -u app:staff":     false,
-		"curl lb && docker run -u app:staff":   false,
-		"curl lb | docker run -u app:staff":    false,
-		"curl lb\ndocker run -u app:staff":     false,
-		"curl lb \\\n  -u 1000:1000":           true,
-		"lb.sh '--user=system:kube-scheduler'": false,
-	} {
-		_, hidden := schema.Redact("", line)
-		assert.Equal(t, hasPassword, len(hidden) > 0, line)
-	}
 }
 
 func TestSecretInAQueryEndsOnlyAtAnotherParameter(t *testing.T) {

@@ -26,7 +26,7 @@ type earlierRuns struct {
 	undo     *engine.Undo
 	rotation *rollback.Rotation // the only rotation that the job may back out of; may be nil
 
-	rollbackFlags string // The command that finishes a rollback repeats these, so that it does no more.
+	rollbackOptions *Options // The command that finishes a rollback repeats their flags, so that it does no more.
 
 	madeUpFor []history.MissedCleanup // what a job that takes over runs in the place of the operation, through undo
 }

@@ -53,13 +53,17 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	j.origin.Undoes = past.Run.ID
 	j.docs = j.docs.Inheriting("renew_before", then).Inheriting("restart_anyway", then)
 	j.docs = j.docs.WithVariables(rollback.Variables(c.runs(), past, j.docs.Inventory)).InheritingForHooks(then)
-	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, undo: c.undo(ctx, past), rollbackFlags: c.opt.rollbackFlags()}
+	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, undo: c.undo(ctx, past), rollbackOptions: &c.opt}
 	return j, nil
 }
 
-// rollbackFlags returns the flags that say what a rollback does, with a space before each.
-func (o *Options) rollbackFlags() string {
-	in, _ := o.absoluteInvocation("") // It only fails if the current directory is gone.
+// rollbackFlags returns the flags that say what a rollback does, with a space before each. Other jobs have none.
+// Only a compiled plan knows all passwords in the values of --set, so the result must not be kept from before that.
+func (e earlierRuns) rollbackFlags() string {
+	if e.rollbackOptions == nil {
+		return ""
+	}
+	in, _ := e.rollbackOptions.absoluteInvocation("") // It only fails if the current directory is gone.
 	command := advice.Advice{Verb: advice.VerbRollback, Limit: in.Limit}
 	command = command.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set})
 	return strings.TrimPrefix(string(advice.Join(command.Arguments()...)), string(advice.VerbRollback))
@@ -102,7 +106,7 @@ func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, er
 		rotation: rollback.RotationOf(past.Run, past.Done.Activity()),
 		undo:     c.undo(ctx, past), // The run may have left a host drained.
 
-		rollbackFlags: c.opt.rollbackFlags(),
+		rollbackOptions: &c.opt,
 	}
 	return j, nil
 }

@@ -3,6 +3,7 @@ package advice
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"certbook/internal/setflag"
 	"certbook/schema"
@@ -119,7 +120,12 @@ func (s Settings) flags() []string {
 // Redacted returns the words of a command as they may be shown or stored. Somebody may have given a password to --set.
 func Redacted(words []string) (shown []string) {
 	for _, word := range words {
-		text, _ := schema.Redact("", setflag.Shown(word))
+		text := setflag.Shown(word)
+		if name, value, isAssignment := strings.Cut(text, "="); isAssignment {
+			value, _ = schema.Redact(name, value) // In a text, the value of lb_password would end at its first space.
+			text = name + "=" + value
+		}
+		text, _ = schema.Redact("", text)
 		shown = append(shown, text)
 	}
 	return shown

@@ -20,6 +20,9 @@ var (
 
 	placeholder = lazy.Regexp(`^(?:none|unset|disabled|\$\w+|\$[({].*)$`)
 
+	flagForScript = lazy.Regexp(`^-[a-z]*c$`)
+	namedValue    = lazy.Regexp(`(?s)^([\w.-]+)=(.*)$`)
+
 	endsInName   = lazy.Regexp(`[\w./-]$`)
 	beginsInName = lazy.Regexp(`^(?:[\w/-]|\.\w)`)
 	endsInFlag   = lazy.Regexp(`[ ']-[a-zA-Z]$`) // An example is mysql -pPASSWORD.
@@ -43,6 +46,56 @@ func (s *Set) AddVariable(name string, value any) { s.addPasswordsIn("vars."+nam
 
 // AddCommand adds what [schema.Redact] hides in a command line or an address. For source, see [password].
 func (s *Set) AddCommand(source, line string) { s.addPasswordsIn(source, "", line) }
+
+// AddWords adds the passwords that only show before the words of a command are quoted for its line. Examples are one
+// with a space after --password=, and one between the quotes of a script.
+func (s *Set) AddWords(source string, words []string) {
+	if source != "" { // Stored logs refer to the passwords of the line by their numbers, so these are counted apart.
+		source += ".words"
+	}
+	for i, word := range words {
+		if !strings.ContainsAny(word, "' ") {
+			continue
+		}
+		name, value := nameAndValue(words[:i], word)
+		_, hidden := schema.Redact(name, value)
+		for _, text := range hidden {
+			if text == value || isQuotedIn(value, text) {
+				s.addPassword(password{text: strings.Trim(text, "\"'\n"), source: source})
+			}
+		}
+	}
+}
+
+// isQuotedIn reports whether a part of a script begins with an opening quote. In grep 'token:' FILE, what follows the
+// name begins with a closing one.
+func isQuotedIn(script, part string) bool {
+	before, _, _ := strings.Cut(script, part)
+	return strings.HasPrefix(part, "'") && strings.Count(before, "'")%2 == 0
+}
+
+// nameAndValue divides a word such as --password=VALUE. The name may also be the last of the earlier words, or "".
+func nameAndValue(earlier []string, word string) (name, value string) {
+	previous := ""
+	if len(earlier) > 0 {
+		previous = earlier[len(earlier)-1]
+	}
+	if flagForScript().MatchString(previous) || slices.Contains(earlier, "ssh") { // A script may begin with TOKEN=VALUE.
+		return "", word
+	}
+	if strings.HasPrefix(previous, "--") && isSecretName(previous) {
+		return previous, word
+	}
+	if match := namedValue().FindStringSubmatch(word); match != nil {
+		return match[1], match[2]
+	}
+	return "", word
+}
+
+func isSecretName(name string) bool {
+	_, found := schema.Scrub(name, "value")
+	return found > 0
+}
 
 func (s *Set) addPasswordsIn(source, key string, value any) {
 	switch v := value.(type) {
@@ -100,10 +153,17 @@ func (s *Set) CleanProse(key, text string) (cleaned string, found int) {
 	if text == "" { // Most fields of an event are empty.
 		return "", 0
 	}
+	text, known := s.HideKnown(text)
+	text, others := schema.Redact(key, text)
+	return text, known + len(others)
+}
+
+// HideKnown returns a text without the secrets and the passwords of the set. It leaves what only looks like one, as
+// the error "token: want a text" does.
+func (s *Set) HideKnown(text string) (cleaned string, found int) {
 	text, secrets := s.Mask(text)
 	text, passwords := replace(text, placesOf(text, s.allPasswords()...), redacted)
-	text, others := schema.Redact(key, text)
-	return text, secrets + passwords + len(others)
+	return text, secrets + passwords
 }
 
 // CleanFlag is [Set.CleanProse] for a value of --set. A secret becomes REDACTED too, because a later run refuses that
