@@ -8,6 +8,8 @@ import (
 	"certbook/engine/internal/doubts"
 	"certbook/schema"
 	"certbook/schema/display"
+
+	"github.com/expr-lang/expr/types"
 )
 
 // This file warns of what is valid in the user's documents, but can hardly be meant. Package doubts judges the steps.
@@ -27,7 +29,9 @@ func (b *builder) warnOfDoubts() {
 	if !b.errs.Empty() {
 		return
 	}
+	hostType, _ := b.allHostsType[types.Extra].(types.Map) // It is missing if no step has a host.
 	checker := doubts.Checker{
+		HostType:  hostType,
 		Inventory: b.Inventory,
 		Declared:  b.Playbook.Vars,
 		Written:   b.assignments,

@@ -175,6 +175,9 @@ func (b *builder) newBoundStep(step *PlannedStep, written schema.Step, host Plan
 	if bound.when != nil && step.hasOwnCondition && !bound.when.Static() {
 		bound.whenInParts = divideCondition(*written.When, scope)
 	}
+	if bound.when != nil && step.mayBeUsersGate() {
+		bound.whenOrNil = b.compileExpression(written.When.Value, written.When.At, scope)
+	}
 	if written.Retry != nil && written.Retry.Until != nil {
 		bound.until = b.compileCondition(*written.Retry.Until, b.withOwnResult(scope, written.ID.Value, step.spec))
 	}

@@ -64,6 +64,7 @@ func (b *builder) newInventoryHost(name string) inventoryHost {
 		Name:      name,
 		Groups:    b.Inventory.GroupsOf(name),
 		address:   entry.Address.Value,
+		isLocal:   entry.Connection == "local" && cmp.Or(entry.Root, "/") == "/",
 		openEnded: b.Inventory.SecretsUnopened(),
 	}
 	if host.address == "" {

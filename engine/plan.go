@@ -79,6 +79,7 @@ type PlannedHost struct {
 	reconnect      time.Duration // It is ssh.reconnect, and 0 for a local host.
 
 	address  string
+	isLocal  bool // It is the machine that runs Certbook, and no simulated node.
 	excluded bool // --limit excludes the host.
 
 	// openEnded is set if the inventory's secrets were not decrypted. The host may then have more variables
@@ -189,6 +190,11 @@ type boundStep struct {
 	exprs map[string]*language.Expression // the expressions in the arguments, by their text
 
 	whenInParts conditionPart // only for a condition that the user has written
+
+	// whenOrNil is the condition of a user's gate, without the conversion that makes false of a missing value.
+	whenOrNil *language.Expression
+
+	usesDefaultKubeconfig bool // Its command runs kubectl or helm, and chooses no kubeconfig.
 
 	// hostValues has those of exprs that read "host" and were evaluated before the run; see builder.canShare.
 	hostValues []evaluatedExpression

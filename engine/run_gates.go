@@ -86,6 +86,20 @@ func (x *execution) isHalfDone(host string, play PlannedPlay) bool {
 	return (at.OwesFinally || at.HasChanges && at.Revertible) && !hooks.PrecedesWholeRun(play.place)
 }
 
+// warningsOfSkippedGate returns a warning if the step is a gate whose condition only counts as false because it has no
+// value. That may be an answer with an error, which lacks the field that would have closed the gate.
+func (s *stepRun) warningsOfSkippedGate() []string {
+	when := s.bound().whenOrNil
+	if when == nil || s.step.guarding == notAGate {
+		return nil
+	}
+	if value, err := when.Eval(s.source().values(when)); value != nil || err != nil {
+		return nil
+	}
+	return []string{display.Message("%s: the condition has no value, so the gate %s is open; if you mean that, write (%s) ?? false; "+
+		"with ?? true, the gate applies instead", when.Pos, s.step.ID, when.Text)}
+}
+
 // passesGate reports whether the step is a gate that holds nothing back, because of [Runner.PassGates]. Certbook's
 // own gates are never passed: what follows the wait for an external CA cannot be planned without its certificates.
 func (s *stepRun) passesGate() bool {

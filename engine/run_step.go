@@ -164,7 +164,7 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 // skipAsUnmet ends a step whose condition is false.
 func (s *stepRun) skipAsUnmet(when *language.Expression) {
 	source := s.source()
-	s.end(StatusSkipped, Event{Kind: StepSkipped, Message: source.whySkipped(when)}, Result{})
+	s.end(StatusSkipped, Event{Kind: StepSkipped, Message: source.whySkipped(when)}, Result{Warnings: s.warningsOfSkippedGate()})
 	s.h.reports[len(s.h.reports)-1].Unmet = s.step.hasOwnCondition && !source.isAtIdlePlace()
 }
 

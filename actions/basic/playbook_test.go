@@ -22,7 +22,8 @@ import (
 // compileSteps compiles a play with some steps, of which the first has the ID a, and the next b.
 func compileSteps(t *testing.T, hosts string, steps ...string) *engine.Plan {
 	t.Helper()
-	text := "version: 1\nname: mine\nvars: {first: m01, ports: [80, 443], ratio: 1.0, count: 3, flag: False, release: '1.30'}\n" +
+	text := "version: 1\nname: mine\nvars: {first: m01, ports: [80, 443], ratio: 1.0, count: 3, flag: False, release: '1.30',\n" +
+		"  days: [Monday], versions: [1.29, 1.30], servers: [{name: m1}]}\n" +
 		"plays:\n- name: mine\n  hosts: " + hosts + "\n  steps:\n"
 	for i, step := range steps {
 		text += "  - id: " + string(rune('a'+i)) + "\n    " + strings.ReplaceAll(step, "\n", "\n    ") + "\n"
@@ -33,6 +34,7 @@ func compileSteps(t *testing.T, hosts string, steps ...string) *engine.Plan {
 		"version: 1\nhosts: {m1, m2, m3, prod-lb1, nodea}\ngroups: {masters: {hosts: [m1, m2, m3]}, proxies-eu: {hosts: prod-lb1}}")})
 	require.NoError(t, err)
 	registry := engine.Registry{"run-command": RunCommandSpec(), "http-request": HTTPRequestSpec(), "assert": AssertSpec()}
+	registry["postpone"] = PostponeSpec()
 	registry["write-file"] = replaced.Saving(files.WriteFileSpec())
 	plan, err := engine.Compiler{Registry: registry, Playbook: book, Inventory: inventory}.Compile()
 	require.NoError(t, err, text)

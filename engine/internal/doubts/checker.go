@@ -8,6 +8,8 @@ import (
 
 	"certbook/schema"
 	"certbook/schema/display"
+
+	"github.com/expr-lang/expr/types"
 )
 
 // Checker looks at documents that have compiled without errors.
@@ -16,6 +18,7 @@ type Checker struct {
 	Steps     map[string]schema.Step     // all steps, by ID
 	Declared  map[string]schema.Variable // the variables of the playbook
 	Written   map[string][]schema.Value  // by variable: its values as the documents have them
+	HostType  types.Map                  // the type of any host in expressions, with its variables and steps
 
 	Values  func(variable string) []any // It returns the evaluated values of a variable, or none if it is secret.
 	Ignores func(schema.Pos) bool       // It is true for the documents that the user cannot change.

@@ -29,13 +29,14 @@ func (c Checker) expression(code string, at schema.Pos) {
 	if err != nil { // It has a ${...} that is replaced first.
 		return
 	}
-	ast.Walk(&tree.Node, comparisons{c, code, at})
+	ast.Walk(&tree.Node, comparisons{c, code, tree, at})
 }
 
 // comparisons visits the nodes of one expression.
 type comparisons struct {
 	Checker
 	code string
+	tree *parser.Tree
 	at   schema.Pos
 }
 
@@ -56,6 +57,7 @@ func (c comparisons) Visit(node *ast.Node) {
 	case "in":
 		c.equality(n.Left, itemsOf(right))
 		c.types(n, left, itemsOf(right))
+		c.search(n, left, itemsOf(right))
 		c.membership(textsOf(left), pathOf(n.Right))
 		c.quotedExpression(n.Left)
 	case "endsWith":

@@ -59,7 +59,8 @@ func (l *Loaded) Validate() error {
 // Warnings returns what is doubtful in the documents of a plan.
 func (l *Loaded) Warnings(plan *engine.Plan) []string {
 	return slices.Concat(l.warnings, unloggedValues(l.request.Set),
-		l.guardWarnings(), plan.Warnings, shortThresholds(plan), actions.WindowWarnings(plan), l.quorumWarnings(plan))
+		l.guardWarnings(), plan.Warnings, shortThresholds(plan), actions.WindowWarnings(plan), l.quorumWarnings(plan),
+		kubeconfigWarnings(plan))
 }
 
 // Actions returns the actions that the steps of these documents can use.

@@ -1,0 +1,48 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+
+	"certbook/engine/internal/doubts"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// This file warns of commands that would do something else in the user's shell.
+
+// checkCommands looks at the commands of a step. args has the values of the expressions that need no run.
+func (b *builder) checkCommands(step *PlannedStep, args map[string]schema.Value, bound *boundStep) {
+	if step.Off != "" {
+		return
+	}
+	for _, field := range schema.Fields(step.spec.Arguments()) {
+		if !field.Command {
+			continue
+		}
+		command := doubts.Command{Argv: wordsOf(args[field.Name]), Env: wordsOf(args["env"])}
+		if stdin := args["stdin"]; stdin.Node != nil {
+			command.Stdin = stdin.Node.Value
+		}
+		if program := command.ProgramWithWildcard(); program != "" {
+			b.warn(display.Message("%s: no shell expands the wildcard here, so %s takes it as a part of the name; "+
+				"write [sh, -c, \"%[2]s ...\"]", args[field.Name].Pos(), program))
+		}
+		bound.usesDefaultKubeconfig = bound.usesDefaultKubeconfig || command.UsesDefaultKubeconfig()
+	}
+}
+
+// KubeconfigWarnings names the steps that run kubectl or helm on this machine without choosing a kubeconfig. They are
+// for a user who has set KUBECONFIG, which no command inherits.
+func (p *Plan) KubeconfigWarnings() (warnings []string) {
+	usesDefault := func(bound *boundStep) bool { return bound != nil && bound.usesDefaultKubeconfig }
+	isWanted := func(step *PlannedStep) bool { return slices.ContainsFunc(step.bounds(), usesDefault) }
+	p.visit(isWanted, func(host string, step *PlannedStep, bound *boundStep) {
+		machine := cmp.Or(step.On, host)
+		if usesDefault(bound) && (p.isController(machine) || p.Hosts[machine].isLocal) {
+			warnings = appendNew(warnings, display.Message("%s: the step %s does not get your KUBECONFIG, so it uses ~/.kube/config, "+
+				"which may be for another cluster; add --kubeconfig=FILE to its command", step.pos, step.ID))
+		}
+	})
+	return warnings
+}
