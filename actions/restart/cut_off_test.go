@@ -1,6 +1,7 @@
 package restart
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -101,6 +102,11 @@ func TestAFileThatIsWrittenDuringACutCountsAsUnread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := hosttest.NewFake()
 		nodetest.Systemd(f, "proxy")
+		f.Handle("mv", func(_ context.Context, c engine.Command) (engine.Output, error) {
+			stamp, _ := f.File(c.Argv[3])
+			f.PutFile(c.Argv[4], stamp)
+			return engine.Output{}, nil
+		})
 		status := 500
 		f.Answer("http://proxy/", func() (engine.Response, error) { return engine.Response{Status: status}, nil })
 		write := func() {
@@ -124,5 +130,9 @@ func TestAFileThatIsWrittenDuringACutCountsAsUnread(t *testing.T) {
 		next, err := ofNextRun.Check(t.Context(), f)
 		require.NoError(t, err)
 		require.Len(t, next.Changes, 1)
+		require.NoError(t, ofNextRun.Apply(t.Context(), f))
+		last, err := (&RestartService{Name: "proxy", Reload: true, Reads: cut.Reads}).Check(t.Context(), f)
+		require.NoError(t, err)
+		require.Empty(t, last.Changes, "a reload that is not cut off settles it")
 	})
 }
