@@ -57,13 +57,13 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	return j, nil
 }
 
-// rollbackFlags returns the flags that say what a rollback does, with a space before each. Other jobs have none.
+// rollbackFlags returns the flags that say what a rollback does, with a space before each. It returns "" for nil.
 // Only a compiled plan knows all passwords in the values of --set, so the result must not be kept from before that.
-func (e earlierRuns) rollbackFlags() string {
-	if e.rollbackOptions == nil {
+func (o *Options) rollbackFlags() string {
+	if o == nil {
 		return ""
 	}
-	in, _ := e.rollbackOptions.absoluteInvocation("") // It only fails if the current directory is gone.
+	in, _ := o.absoluteInvocation("") // It only fails if the current directory is gone.
 	command := advice.Advice{Verb: advice.VerbRollback, Limit: in.Limit}
 	command = command.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set})
 	return strings.TrimPrefix(string(advice.Join(command.Arguments()...)), string(advice.VerbRollback))
