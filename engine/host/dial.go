@@ -109,6 +109,7 @@ func dial(ctx context.Context, opt SSHOptions) (*Host, error) {
 		h.ip, _, _ = net.SplitHostPort(clients[0].RemoteAddr().String())
 	}
 	h.controller = dialing.ControllerOf(ctx)
+	l.cancelled = h.controller.Cancelled()
 	l.use(newRemote(clients, opt.KeepAlive), &h.shells)
 
 	errTimeout := display.WithFix(display.Errorf("%s accepts the login of user %s, but runs no command within %v",

@@ -20,6 +20,8 @@ type link struct {
 	opt     SSHOptions
 	present atomic.Pointer[remote]
 
+	cancelled <-chan struct{} // It is closed when the run is cancelled, and may be nil; see cancelled.go.
+
 	// These connections to jump hosts outlast the one to the machine, because each login may cost a code or a touch.
 	jumps []*ssh.Client
 }
@@ -39,6 +41,7 @@ func (l *link) close() error {
 func (l *link) use(r *remote, pool *shells) {
 	r.freeSession = pool.stopIdle
 	l.present.Store(r)
+	go r.hangUpIfSilent(l.cancelled)
 }
 
 // Lost returns why the SSH connection has ended, or nil. It does not ask the machine.
@@ -66,6 +69,8 @@ func (h *Host) Reconnect(ctx context.Context) (mayRetry bool, err error) {
 	}
 	_ = h.endSessions(l.present.Load().closeExceptJumpHosts) // It has no error.
 
+	ctx, stop := l.limitAfterCancel(ctx)
+	defer stop()
 	endLogin := h.controller.BeginLogin(h.name)
 	r, err := l.logInAgain(ctx)
 	// A machine that is starting may reject a key for a while. To repeat a password could lock the account.

@@ -39,6 +39,7 @@ type cannedAnswers struct {
 	password string
 
 	forbidsForwarding bool
+	isSilent          bool // The server answers no keepalive probe.
 }
 
 const firstIdentity = "m1 0123"
@@ -97,7 +98,9 @@ func (s *cannedServer) serve(conn net.Conn, config *ssh.ServerConfig) {
 	if err != nil {
 		return
 	}
-	go ssh.DiscardRequests(requests)
+	if !s.present().isSilent {
+		go ssh.DiscardRequests(requests)
+	}
 	for opening := range channels {
 		if s.present().forbidsForwarding {
 			_ = opening.Reject(ssh.Prohibited, "no")

@@ -15,6 +15,9 @@ type Controller interface {
 
 	// BeginLogin is called before each attempt to reconnect to a host. The function that it returns gets the outcome.
 	BeginLogin(host string) (end func(isAccepted, isRejected bool))
+
+	// Cancelled returns a channel that is closed when the user wants the run to end at once. It may be nil.
+	Cancelled() <-chan struct{}
 }
 
 type controllerKey struct{}
@@ -35,6 +38,7 @@ func ControllerOf(ctx context.Context) Controller {
 type unknownController struct{}
 
 func (unknownController) IsRunning(string) bool             { return false }
+func (unknownController) Cancelled() <-chan struct{}        { return nil }
 func (unknownController) BeginLogin(string) func(_, _ bool) { return func(_, _ bool) {} }
 
 var passwordPrompt = sync.OnceValue(func() *regexp.Regexp {

@@ -116,7 +116,7 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 	if m.addsHosts {
 		origin.LeftOut = nil
 	}
-	rep := j.runner(plan, m, ctl, log).Run(j.withFailedStarts(ctx), plan, origin)
+	rep := j.runner(ctx, plan, m, ctl, log).Run(j.withFailedStarts(ctx), plan, origin)
 	if ctl.Workers {
 		j.addWorkers(ctx, rep, m, ctl.Stop)
 	}

@@ -75,7 +75,7 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 		return nil, err
 	}
 
-	runner := j.runner(plan, m, ctl, func(e engine.Event) error {
+	runner := j.runner(ctx, plan, m, ctl, func(e engine.Event) error {
 		if e.Kind == engine.RunStarted {
 			e.Waits = !j.options(m).Yes
 		}
@@ -112,9 +112,10 @@ func (j *Job) createLog(run string) (*audit.Log, error) {
 }
 
 // runner returns the engine's runner for a plan. Each event goes to log first, then to the caller.
-func (j *Job) runner(plan *engine.Plan, m mode, ctl Control, log func(engine.Event) error) *engine.Runner {
+func (j *Job) runner(ctx context.Context, plan *engine.Plan, m mode, ctl Control, log func(engine.Event) error) *engine.Runner {
 	o := j.options(m)
 	dialer := j.cluster.dialer(j.docs.Inventory, plan)
+	dialer.Done = ctx.Done()
 	dialer.MayBeOff = slices.Concat(m.mayBeOff, j.docs.ExcludedByName())
 	dial := j.cluster.dial
 	if dial == nil {

@@ -30,6 +30,9 @@ type Dialer struct {
 	Memory    *Memory
 	Runs      history.Dir // It has the logs of this controller.
 
+	// Done is closed when the run is cancelled. It is nil if the hosts are only read.
+	Done <-chan struct{}
+
 	// MayBeOff are hosts that the user has left out. Each gets one short try, and if that fails, no other.
 	MayBeOff []string
 
@@ -100,6 +103,9 @@ func (d *Dialer) BeginLogin(host string) (end func(isAccepted, isRejected bool))
 	d.Memory.trials.forgetAccepted()
 	return func(isAccepted, isRejected bool) { d.Memory.trials.decide(host, isAccepted, isRejected) }
 }
+
+// Cancelled implements [dialing.Controller].
+func (d *Dialer) Cancelled() <-chan struct{} { return d.Done }
 
 // mayLackRoot reports whether the plan reads keys on a host where nothing has made sure that
 // commands run as root.
