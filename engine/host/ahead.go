@@ -84,7 +84,8 @@ func (h *Host) startFirstShell(ctx context.Context, expect func(p engine.Probe, 
 
 	expected := h.noteRequests(expect)
 	commands, args := h.prepareCommands(s, expected.programs)
-	start(append([]string{helloJob.mark}, args...)...)
+	// With requests, the round trip that a hidden script takes counts for more; see endShellAhead.
+	start(scriptCall{text: shellScript, args: append([]string{helloJob.mark}, args...), isHidden: len(commands) == 0})
 	if l, isRemote := h.transport.(*link); isRemote && h.handshakes == nil {
 		h.startHandshakes(l.present.Load().forward, expected.servers)
 	}
@@ -108,6 +109,7 @@ func (h *Host) startFirstShell(ctx context.Context, expect func(p engine.Probe, 
 	}
 	began := time.Now()
 	h.clock = func() time.Time { return hello.now.Add(time.Since(began)) }
+	h.shellAhead = s
 	h.prefetched = slices.Clone(commands)
 	h.shells.tasks.Go(func() { h.awaitCommands(s, commands) })
 	return "", true

@@ -15,8 +15,8 @@ import (
 // comes before these markers, however slow the connection is. The transport then waits for the rest as long as it does
 // on this machine, and leaves the process running.
 
-// runWrapped runs a program through the wrapper, in a session of its own.
-func (h *Host) runWrapped(ctx context.Context, argv, env []string, stdinSize int64, p process) (int, error) {
+// runWrapped runs the words of startProgram through the wrapper, in a session of its own.
+func (h *Host) runWrapped(ctx context.Context, words []string, stdin input, p process) (int, error) {
 	exited := make(chan struct{})
 	var markers atomic.Int32
 	count := func() {
@@ -31,7 +31,9 @@ func (h *Host) runWrapped(ctx context.Context, argv, env []string, stdinSize int
 	p.stdout, p.stderr, p.exited = stdout, stderr, exited
 	p.keepStdinOpen = true
 	once, _ := contract.OnceOf(ctx)
-	return h.open(ctx, h.wrap(argv, env, stdinSize, word, once.ID), p)
+	call := h.wrap(words, stdin.size, word, once.ID)
+	call.isHidden = stdin.isOfPlaybook
+	return h.open(ctx, call, p)
 }
 
 // markerFilter passes on a stream without a marker, whose first byte must not occur in it again.

@@ -6,7 +6,8 @@
 // passed as positional arguments and on standard input. Host uses a transport, which can
 // only start a program and connect to an address. Host starts a program either directly
 // (on the local machine) or through a wrapper, which sets the environment, ends the
-// program if the connection is lost, and may be started with sudo.
+// program if the connection is lost, and may be started with sudo. A playbook's command
+// does not see that wrapper among the processes (load.go).
 //
 //	Host   ReadFiles WriteFile Install ReadSecret PublicKeys Exec Handshake Get
 //	  |

@@ -55,12 +55,17 @@ func addSurvivors(err error, stderr []byte) error {
 
 // identifyProcess returns NUMBER/START of a process on this machine, as end.sh expects it. Without /proc, it returns NUMBER.
 func identifyProcess(pid int) string {
-	const startField = 19 // The fields are counted after the name of the program, which may have spaces.
+	const startField = 19
 	number := strconv.Itoa(pid)
-	stat, _ := os.ReadFile("/proc/" + number + "/stat")
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
+	fields := statFields(pid)
 	if len(fields) <= startField {
 		return number
 	}
-	return number + "/" + string(fields[startField])
+	return number + "/" + fields[startField]
+}
+
+// statFields returns the fields of /proc/PID/stat after the name of the program, which may have spaces.
+func statFields(pid int) []string {
+	stat, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	return strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 }

@@ -35,7 +35,7 @@ func parseGreeting(text string) (greeting, bool) {
 // greet runs greeting.sh, and explains why that is not possible.
 func (h *Host) greet(ctx context.Context) (greeting, error) {
 	stdout, stderr := &limitedBuffer{limit: maxGreeting}, &limitedBuffer{limit: maxGreeting}
-	code, err := h.open(ctx, []string{"sh", "-c", greetingScript, "sh", readyArg(true)}, process{stdout: stdout, stderr: stderr})
+	code, err := h.open(ctx, scriptCall{text: greetingScript}, process{stdout: stdout, stderr: stderr})
 	if err != nil {
 		return greeting{}, fmt.Errorf("first command: %w", err)
 	}

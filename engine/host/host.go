@@ -41,6 +41,7 @@ type Host struct {
 
 	// SSHOptions.Expect sets these fields, so they are only for a host that is not changed; see ahead.go.
 	clock         func() time.Time // the time there, if it is known
+	shellAhead    *shell           // This shell runs the prefetched commands.
 	prefetched    []*prefetchedCommand
 	handshakes    map[server]*prefetchedHandshake
 	endHandshakes func()
@@ -188,6 +189,9 @@ func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.O
 	if err != nil {
 		return engine.Output{Code: -1}, fmt.Errorf("%s: %w", c, err)
 	}
+	if c.Confined {
+		h.endShellAhead(ctx)
+	}
 	program := c.Argv[0]
 	if c.Stdout != "" {
 		program = "sh"
@@ -215,7 +219,7 @@ func withLastOutput(err error, c engine.Command, out engine.Output) error {
 	return display.Errorf("%w; its last output: %s", err, display.Verbatim(last))
 }
 
-// notStarted reports whether the output is the message of local.run or wrap.sh that there is no
+// notStarted reports whether the output is the message of local.run or program.sh that there is no
 // such program. Only the exit status is not enough: a shell that has done something also exits
 // with 127 if it does not find its last command.
 func notStarted(program string, out engine.Output) bool {

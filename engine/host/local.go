@@ -19,6 +19,7 @@ import (
 	"certbook/engine/system"
 	"certbook/internal/dialing"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // LocalOptions describe the machine on which Certbook runs.
@@ -120,6 +121,10 @@ func rootPath(root string) string {
 	return strings.Join(dirs, ":")
 }
 
+// errReadsTerminal is the error of a program that the kernel has stopped, because only Certbook is in the foreground.
+var errReadsTerminal = display.WithFix(display.Errorf("it has tried to use the terminal, which a step cannot do"),
+	display.Message("give it the answer in stdin, or log in before the run, as with sudo -v or ssh-add"))
+
 // local is the transport for this machine.
 type local struct {
 	dir  string // working directory of programs; "" for the current one
@@ -127,11 +132,13 @@ type local struct {
 }
 
 func (l *local) run(ctx context.Context, p process) (int, error) {
-	name, err := l.lookPath(p.argv[0])
+	name, err := l.lookPath(p.argv[0], p.env)
 	if err != nil {
 		fmt.Fprintf(p.stderr, "%v\n", err)
 		return 127, nil
 	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	cmd := l.command(ctx, name, p)
 	start := cmd.Start
 	if p.isolated {
@@ -146,6 +153,13 @@ func (l *local) run(ctx context.Context, p process) (int, error) {
 	if err := start(); err != nil {
 		return exitStatus(ctx, cmd, err)
 	}
+	stopWatching := watchTerminal(cmd.Process.Pid, func() {
+		cancel(errReadsTerminal)
+		if w != nil {
+			w.Close() // This makes a wrapper end its program, which may belong to root.
+		}
+	})
+	defer stopWatching()
 	if p.commandList != "" {
 		exited := listLocalCommand(p.commandList, p.mark, identifyProcess(cmd.Process.Pid))
 		defer exited()
@@ -215,26 +229,35 @@ func exitStatus(ctx context.Context, cmd *exec.Cmd, err error) (int, error) {
 	return -1, err
 }
 
-// lookPath finds a program in the machine's PATH.
-func (l *local) lookPath(name string) (string, error) {
+// lookPath finds a program in the PATH among its variables, or else in the machine's PATH.
+func (l *local) lookPath(name string, env []string) (string, error) {
 	if strings.Contains(name, "/") {
 		return name, nil
 	}
-	for _, dir := range filepath.SplitList(l.path) {
+	search := l.path
+	for _, variable := range env {
+		if own, isPath := strings.CutPrefix(variable, "PATH="); isPath && own != l.path {
+			search = own + ":" + l.path
+		}
+	}
+	for _, dir := range filepath.SplitList(search) {
 		if dir == "" {
 			continue // An empty entry would run programs from the current directory.
 		}
-		file := filepath.Join(dir, name)
+		if !filepath.IsAbs(dir) {
+			dir = cmp.Or(l.dir, ".") + "/" + dir
+		}
+		file := dir + "/" + name // filepath.Join could leave a bare name, which os/exec would search for again.
 		if isExecutable(file) {
 			return file, nil
 		}
 	}
-	return "", fmt.Errorf("%s: command not found in PATH=%s", name, l.path)
+	return "", fmt.Errorf("%s: command not found in PATH=%s", name, search)
 }
 
 // hasOwnDate reports whether the root directory has a program date, which then says what time it is there.
 func (l *local) hasOwnDate() bool {
-	file, _ := l.lookPath("date")
+	file, _ := l.lookPath("date", nil)
 	return l.dir != "" && strings.HasPrefix(file, l.dir+"/")
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 const (
@@ -131,7 +132,7 @@ func (h *Host) startLockSession(ctx context.Context, holder engine.Holder, turn 
 	}
 	s.tasks.Go(func() {
 		defer close(s.ended)
-		code, err := h.runDialog(ctx, lockScript, args, s.input, p)
+		code, err := h.runDialog(ctx, scriptCall{text: lockScript, args: args, isHidden: true}, s.input, p)
 		if err == nil {
 			err = fmt.Errorf("the process that holds the lock has ended with exit status %d", code)
 			if text, _ := stderr.close(); lastLine(text) != "" {
@@ -201,7 +202,7 @@ func (s *lockSession) readLine(ctx context.Context, patience time.Duration) (str
 	case <-ctx.Done():
 		return "", context.Cause(ctx)
 	case <-timeout.C:
-		return "", fmt.Errorf("no response from the host for %v", patience)
+		return "", display.Errorf("no response from the host for %v", patience)
 	}
 	select {
 	case line := <-s.output: // The script may have printed a line just before it ended.
@@ -243,7 +244,7 @@ func (s *lockSession) exchange(word string) (string, error) {
 	case <-s.ended:
 		err = s.endErr
 	case <-timeout.C:
-		err = fmt.Errorf("no response from the host for %v", answerTimeout)
+		err = display.Errorf("no response from the host for %v", answerTimeout)
 	}
 	if err != nil {
 		return "", s.lose(err)

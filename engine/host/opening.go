@@ -17,24 +17,28 @@ const (
 	maxStartupOutput = 64 << 10         // maximum number of bytes that they may print
 )
 
-// open runs a program on a machine where a login shell, its startup files or sudo may
-// print something first. The program first prints the marker ready on both streams, and
+// open runs a script on a machine where a login shell, its startup files or sudo may
+// print something first. The script first prints the marker ready on both streams, and
 // output before that is not part of its own. The earlier output is only returned, as the
-// reason, if the program never runs.
-func (h *Host) open(ctx context.Context, program []string, p process) (int, error) {
-	p.argv = program
+// reason, if the script never runs.
+func (h *Host) open(ctx context.Context, call scriptCall, p process) (int, error) {
+	p.argv = call.argv(true)
 	subject := "the login shell of " + h.user
 	s := &startup{stdout: p.stdout, stderr: p.stderr, asked: make(chan struct{}, 1), ready: make(chan struct{})}
 	if h.sudo != nil {
 		subject = "sudo"
 		s.sudo = true
-		p.argv = h.sudo.argv(program)
+		p.argv = h.sudo.argv(p.argv)
 		if h.sudo.password != "" {
 			s.prompt, s.password = []byte(h.sudo.prompt), h.sudo.password
 		}
 	}
-	if p.keepStdinOpen || s.prompt != nil {
-		p.feed = s.feed(ctx, p.feed, p.keepStdinOpen)
+	first := call.input()
+	if first == "" && p.keepStdinOpen {
+		first = "go\n" // The wrapper waits for this word, so that it starts no program that was cancelled before.
+	}
+	if first != "" || s.prompt != nil {
+		p.feed = s.feed(ctx, p.feed.after(first))
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -92,10 +96,8 @@ type startup struct {
 	stdout, stderr io.Writer
 }
 
-// feed sends the password when sudo asks for it, and then the program's input. If waits
-// is set, the program waits for the word go, so that it never starts if it was
-// cancelled before.
-func (s *startup) feed(ctx context.Context, input feed, waits bool) feed {
+// feed sends the password when sudo asks for it, and then the program's input.
+func (s *startup) feed(ctx context.Context, input feed) feed {
 	return func(w io.Writer, done <-chan struct{}) error {
 		for {
 			select {
@@ -108,11 +110,6 @@ func (s *startup) feed(ctx context.Context, input feed, waits bool) feed {
 					return err
 				}
 			case <-s.ready:
-				if waits {
-					if _, err := io.WriteString(w, "go\n"); err != nil {
-						return err
-					}
-				}
 				if input == nil {
 					return nil
 				}

@@ -15,9 +15,9 @@ import (
 
 // orphanWatcher starts that process, and returns its pipe.
 var orphanWatcher = sync.OnceValue(func() io.Writer {
-	watcher := exec.Command("sh", "-c", orphansScript)
+	watcher := exec.Command("sh", "-c", fromEnvScript)
 	watcher.Dir = "/"
-	watcher.Env = environment()
+	watcher.Env = append(environment(), "script="+orphansScript)
 	watcher.SysProcAttr = system.OwnGroup(false)
 	pipe, err := watcher.StdinPipe()
 	if err != nil || watcher.Start() != nil {

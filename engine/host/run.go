@@ -19,7 +19,7 @@ type input struct {
 	size     int64 // in bytes
 	isSecret bool  // the input or the program's output may have a private key, see sealed.go
 
-	mayLeaveProcess bool // A playbook names the program, so it may leave a process in the background.
+	isOfPlaybook bool // A playbook names the program, so it may look at other processes, or leave one in the background.
 }
 
 // contentOf returns the content of a file as input. Any file may be a key, in any format.
@@ -29,7 +29,7 @@ func contentOf(data []byte) input {
 
 // commandInput returns the input of a command. sudo may log it, unless it seems to have a secret.
 func (h *Host) commandInput(c engine.Command) input {
-	in := input{Reader: bytes.NewReader(c.Stdin), size: int64(len(c.Stdin)), mayLeaveProcess: c.Confined}
+	in := input{Reader: bytes.NewReader(c.Stdin), size: int64(len(c.Stdin)), isOfPlaybook: c.Confined}
 	if in.size > 0 && h.mayLogStreams() {
 		_, secrets := schema.Scrub("", string(c.Stdin))
 		in.isSecret = secrets > 0 || len(c.Mask) > 0
@@ -104,7 +104,7 @@ func (h *Host) shellLine(argv, env []string, how effect) string {
 	if how == reads && len(env) == 0 {
 		return "watch_input; " + quote(scriptWords(argv)) + " </dev/null"
 	}
-	return quote(h.wrap(argv, env, 0, "", ""))
+	return "(" + h.wrap(startProgram(argv, env), 0, "", "").commands() + ")" // A subshell has no command line of its own.
 }
 
 // capture receives the output of one program.
@@ -157,17 +157,17 @@ func (h *Host) inSession(ctx context.Context, argv, env []string, stdin input, s
 		p.argv, p.env = argv, env
 		if h.actAs == "" {
 			p.mark = rand.Text()
-			p.endsWithCertbook = stdin.mayLeaveProcess
+			p.endsWithCertbook = stdin.isOfPlaybook
 			p.commandList = h.commandList()
 		}
 		return h.transport.run(ctx, p)
 	}
-	return h.runWrapped(ctx, argv, env, stdin.size, p)
+	return h.runWrapped(ctx, startProgram(argv, env), stdin, p)
 }
 
 // runDialog runs a long-lived constant script, and passes it what is received from
 // requests. The script needs no wrapper, because it watches its standard input itself.
-func (h *Host) runDialog(ctx context.Context, text string, args []string, requests <-chan string, p process) (int, error) {
+func (h *Host) runDialog(ctx context.Context, call scriptCall, requests <-chan string, p process) (int, error) {
 	p.longLived = true
 	p.feed = func(w io.Writer, done <-chan struct{}) error {
 		for {
@@ -183,14 +183,12 @@ func (h *Host) runDialog(ctx context.Context, text string, args []string, reques
 			}
 		}
 	}
-	program := func(printsReady bool) []string {
-		return append([]string{"sh", "-c", text, "sh", readyArg(printsReady)}, args...)
-	}
 	if h.direct {
-		p.argv, p.env = program(false), h.env
+		p.argv, p.env = call.argv(false), h.env
+		p.feed = p.feed.after(call.input())
 		return h.transport.run(ctx, p)
 	}
-	return h.open(ctx, program(true), p)
+	return h.open(ctx, call, p)
 }
 
 // inShell runs a line in a persistent shell. If done is false, the program has to run in its

@@ -14,6 +14,8 @@ var (
 	greetingScript = script.Read(scripts, "greeting.sh")
 	sudoScript     = script.Read(scripts, "sudo.sh")
 	rootScript     = script.Read(scripts, "root.sh")
+	loadScript     = script.Read(scripts, "load.sh")
+	fromEnvScript  = script.Read(scripts, "from-environment.sh")
 	wrapScript     = script.Read(scripts, "wrap.sh")
 	endScript      = script.Read(scripts, "end-local.sh")
 	orphansScript  = script.Read(scripts, "orphans.sh")

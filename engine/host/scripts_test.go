@@ -61,6 +61,11 @@ func TestEachShell(t *testing.T) {
 				opt.User, opt.Sudo = user, host.SudoAuto
 				requireCommandsEndWithTheirLock(t, dialled(t, opt), dialled(t, opt))
 			})
+			t.Run("a script in the environment", func(t *testing.T) {
+				cmd := exec.Command(sh.Dir+"/sh", "-c", script.Read(pkg, "from-environment.sh"))
+				cmd.Env = append(os.Environ(), "script=exit 7")
+				require.EqualError(t, cmd.Run(), "exit status 7")
+			})
 			t.Run("an orphan", func(t *testing.T) {
 				cmd := exec.Command("sleep", "100")
 				cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -23,7 +23,7 @@ import (
 // server. A command cannot find out whether it does. So a command that may read or print a private key is
 // sealed: its input and output are encrypted between this process and scripts/sealed.sh, which runs inside
 // sudo. Both ends make a key for that one command and exchange the public parts (ECDH), so the log has
-// nothing with which it could be decrypted. sudo still logs the command and its arguments.
+// nothing with which it could be decrypted.
 //
 // Sealing only hides data from a reader of that log. SSH protects it from everybody else.
 
@@ -50,8 +50,8 @@ func (h *Host) inSealedSession(ctx context.Context, argv, env []string, stdin in
 		return -1, err
 	}
 	publicPEM := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public})
-	mayLeaveProcess := strconv.FormatBool(stdin.mayLeaveProcess)
-	argv = slices.Concat([]string{"sh", "-c", sealedScript, "sh", string(publicPEM), mayLeaveProcess}, argv)
+	mayLeaveProcess := strconv.FormatBool(stdin.isOfPlaybook)
+	words := append([]string{"nested", sealedScript, string(publicPEM), mayLeaveProcess}, startProgram(argv, env)...)
 
 	output := &sealedOutput{key: key, to: stdout, encrypt: make(chan cipher.Stream, 1)}
 	p := process{stdout: output, stderr: stderr, isolated: h.actAs != ""}
@@ -64,8 +64,8 @@ func (h *Host) inSealedSession(ctx context.Context, argv, env []string, stdin in
 		}
 		return nil
 	}
-	size := int64(len(sealedFirstLine)) + stdin.size
-	code, err := h.runWrapped(ctx, argv, env, size, p)
+	sealed := input{size: int64(len(sealedFirstLine)) + stdin.size, isOfPlaybook: stdin.isOfPlaybook}
+	code, err := h.runWrapped(ctx, words, sealed, p)
 	if err != nil || code != 0 { // The script has not run, or has failed itself.
 		return code, err
 	}

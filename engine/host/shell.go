@@ -57,7 +57,7 @@ func (h *Host) takeShell() *shell {
 	}
 	one, start := h.newShell()
 	s.addLocked(one)
-	start()
+	start(scriptCall{text: shellScript, isHidden: true})
 	return one
 }
 
@@ -137,9 +137,8 @@ type job struct {
 	stdoutEnd, stderrEnd <-chan int // each receives the exit status after the last output on its stream
 }
 
-// newShell returns a shell, and a function that starts it. args are markers and lines of
-// jobs that it runs first.
-func (h *Host) newShell() (_ *shell, start func(args ...string)) {
+// newShell returns a shell, and a function that starts it with a call of shellScript.
+func (h *Host) newShell() (_ *shell, start func(scriptCall)) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	stop, unexpected := func() { cancel(errCancelled) }, func() { cancel(errUnexpectedOutput) }
 	one := &shell{
@@ -149,11 +148,11 @@ func (h *Host) newShell() (_ *shell, start func(args ...string)) {
 		out:    &commandOutput{unexpected: unexpected},
 		errOut: &commandOutput{unexpected: unexpected},
 	}
-	return one, func(args ...string) {
+	return one, func(call scriptCall) {
 		h.shells.tasks.Go(func() {
 			defer close(one.ended)
 			// The error does not matter: the command runs again in its own session.
-			_, _ = h.runDialog(ctx, shellScript, args, one.input, process{stdout: one.out, stderr: one.errOut, optional: true})
+			_, _ = h.runDialog(ctx, call, one.input, process{stdout: one.out, stderr: one.errOut, optional: true})
 			wasStopped := errors.Is(context.Cause(ctx), errCancelled)
 			refused := !one.answered.Load() && !wasStopped
 			h.shells.remove(one, refused)

@@ -1,6 +1,9 @@
 package host
 
-import "strconv"
+import (
+	"slices"
+	"strconv"
+)
 
 // extraPath is searched after the PATH of a command. A login over SSH and sudo often
 // omit the directories of kubeadm and crictl.
@@ -18,11 +21,14 @@ func readyArg(printsReady bool) string {
 	return ""
 }
 
-// wrap returns the argv that runs argv through wrapScript. Without an exitWord, that prints no markers. Without an id,
-// the host does not keep the exit code.
-func (h *Host) wrap(argv, env []string, stdinSize int64, exitWord, id string) []string {
-	w := []string{"sh", "-c", wrapScript, "sh", exitWord, strconv.FormatInt(stdinSize, 10), h.actAs, h.commandList(), id}
-	w = append(w, env...)
-	w = append(w, "--")
-	return append(w, argv...)
+// wrap returns the call of wrapScript that runs the words of startProgram. Without an exitWord, that prints no markers.
+// Without an id, the host does not keep the exit code.
+func (h *Host) wrap(words []string, stdinSize int64, exitWord, id string) scriptCall {
+	args := []string{exitWord, strconv.FormatInt(stdinSize, 10), h.actAs, h.commandList(), id}
+	return scriptCall{text: wrapScript, args: append(args, words...)}
+}
+
+// startProgram returns the words with which wrapScript starts a program.
+func startProgram(argv, env []string) []string {
+	return slices.Concat([]string{"start_program"}, env, []string{"--"}, argv)
 }

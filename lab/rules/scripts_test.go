@@ -48,6 +48,9 @@ func TestShellScriptsAreFiles(t *testing.T) {
 			if name(text) == "text" && slices.Contains([]string{"engine/host.go", "engine/host/host.go", "engine/host/run.go"}, s.path) {
 				continue // the parameter of one of scriptMethods, whose callers are looked at
 			}
+			if name(text) == "c.text" && s.path == "engine/host/load.go" {
+				continue // the field of a scriptCall, whose values are looked at
+			}
 			require.True(t, scripts[s.qualified(name(text))], "%s: put the script into a file, see CONTRIBUTING.md", s.set.Position(text.Pos()))
 		}
 	}
@@ -105,7 +108,7 @@ func scriptFiles(t *testing.T, roots ...string) map[string]string {
 // and engine.Script, which takes it after its purpose.
 var scriptMethods = []string{"script", "askScript", "runScript", "converse", "Script"}
 
-// shellTexts returns the texts after "sh", "-c" and those given to scriptMethods.
+// shellTexts returns the texts after "sh", "-c", those given to scriptMethods, and those of a scriptCall.
 func shellTexts(file *ast.File) []ast.Expr {
 	var list []ast.Expr
 	words := func(args []ast.Expr) {
@@ -119,6 +122,9 @@ func shellTexts(file *ast.File) []ast.Expr {
 		switch n := n.(type) {
 		case *ast.CompositeLit:
 			words(n.Elts)
+			if name(n.Type) == "scriptCall" {
+				list = append(list, n.Elts[0].(*ast.KeyValueExpr).Value)
+			}
 		case *ast.CallExpr:
 			words(n.Args)
 			if sel, ok := n.Fun.(*ast.SelectorExpr); ok && slices.Contains(scriptMethods, sel.Sel.Name) && len(n.Args) > 1 {

@@ -37,6 +37,7 @@ plays:
     - {id: same_path, action: run-command, with: {argv: [sh, -c, "mkdir -p %[1]s && touch %[1]s/new"], harmless: true}}
     - {id: read_only, action: run-command, with: {argv: [touch, /.sandbox/machine%[1]s/new], failed_when: rc == 0, harmless: true}}
     - {id: process, action: run-command, with: {argv: [sh, -c, "kill -0 %[2]d"], failed_when: rc == 0, harmless: true}}
+    - {id: unseen, action: run-command, with: {argv: [pgrep, -f, absent-%[2]d], failed_when: rc != 1, harmless: true}}
     - {id: reload, action: run-command, with: {argv: [systemctl, reload, haproxy], harmless: true}}
 `, outside, os.Getpid()), 0o600)
 	flags := []string{book, "--run-dir", t.TempDir(), "-i", box.Inventory()}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 
@@ -17,6 +18,10 @@ import (
 
 // namespaceEnv tells the second process of confine which mount namespace the first one has.
 const namespaceEnv = "CERTBOOK_OUTER_NAMESPACE"
+
+// wordEnv and a number name the variable with a word of the command. In the command line of the second process, the
+// command would find its own words, as with pgrep -f.
+const wordEnv = "CERTBOOK_CONFINED_WORD_"
 
 // confine runs a command inside a master, and returns its exit status. Without a command it only finds out
 // whether the kernel allows that.
@@ -44,6 +49,7 @@ func confine(root string, argv []string, in io.Reader, out, errs io.Writer) (int
 	if outer == namespace || os.Getpid() != 1 {
 		return 0, errors.New("this process has no namespaces of its own, so it mounts nothing")
 	}
+	argv = takeWords()
 	if err := enter(root); err != nil || len(argv) == 0 {
 		return 0, err
 	}
@@ -57,8 +63,11 @@ func inNamespaces(outer string, argv []string) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(program, append([]string{"demo-emulate", "confine"}, argv...)...)
+	cmd := exec.Command(program, "demo-emulate", "confine")
 	cmd.Env = append(os.Environ(), namespaceEnv+"="+outer)
+	for i, word := range argv {
+		cmd.Env = append(cmd.Env, wordEnv+strconv.Itoa(i)+"="+word)
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  unix.CLONE_NEWUSER | unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC,
 		UidMappings: []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Geteuid(), Size: 1}},
@@ -66,6 +75,19 @@ func inNamespaces(outer string, argv []string) (*exec.Cmd, error) {
 		Pdeathsig:   syscall.SIGKILL,
 	}
 	return cmd, nil
+}
+
+// takeWords removes the command from the environment of the second process, and returns it.
+func takeWords() (argv []string) {
+	for {
+		name := wordEnv + strconv.Itoa(len(argv))
+		word, isSet := os.LookupEnv(name)
+		if !isSet {
+			return argv
+		}
+		argv = append(argv, word)
+		_ = os.Unsetenv(name) // It has no error on Linux.
+	}
 }
 
 // runWith runs a command and returns its exit status, as a shell would. An error means that it has not started.

@@ -23,6 +23,19 @@ type Shell struct {
 	ran  string // directory with one file per process
 }
 
+// recordScript notes the script in the variable text. If that runs other scripts itself, it is changed to note those too.
+// Another user's process may get the same ID later, so everybody may write to the notes.
+const recordScript = `(umask 0 && printf '%%s\n\0' "$text" >>"%[1]s/ran/$$") 2>/dev/null
+case $text in
+"sh -c "*) ;; # the login shell, which starts another sh
+*'eval "shift'* | *'eval "$text"'*)
+	text=$(printf '%%s\n' "$text" | sed '
+		s|^\teval "shift|printf "%%s\\0" "$1" 2>/dev/null >>"%[1]s/ran/$$"; &|
+		s|^eval "$text"|. "%[1]s/record"; &|')
+	;;
+esac
+`
+
 // Shells returns dash, bash and busybox's shell, each called as sh.
 func Shells(t *testing.T) []*Shell {
 	t.Helper()
@@ -43,18 +56,13 @@ func Shells(t *testing.T) []*Shell {
 		require.NoError(t, os.Chmod(dir, 0o755))
 		require.NoError(t, os.Chmod(s.ran, 0o777)) // written by other users too
 		require.NoError(t, os.WriteFile(dir+"/sh", binary, 0o755))
+		require.NoError(t, os.WriteFile(dir+"/record", fmt.Appendf(nil, recordScript, dir), 0o644))
 		require.NoError(t, os.WriteFile(s.Dir+"/sh", fmt.Appendf(nil, `#!%[1]s/sh
 [ "$1" = -c ] || exec "%[1]s/sh" "$@"
-(umask 0 && printf '%%s\0' "$2" >>"%[1]s/ran/$$") 2>/dev/null # Another user's process may get the same ID later.
-case $2 in
-"sh -c "*) ;; # the login shell, which starts another sh
-*'eval "shift'*)  # shell.sh, which runs scripts itself
-	text=$(printf '%%s\n' "$2" | sed 's|eval "shift|printf "%%s\\0" "$1" 2>/dev/null >>"%[1]s/ran/$$"; &|')
-	shift 2
-	exec "%[1]s/sh" -c "$text" "$@"
-	;;
-esac
-exec "%[1]s/sh" "$@"
+text=$2
+shift 2
+. "%[1]s/record"
+exec "%[1]s/sh" -c "$text" "$@"
 `, dir), 0o755))
 		list = append(list, s)
 	}

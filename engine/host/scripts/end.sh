@@ -33,10 +33,10 @@ living() { # NUMBER/START..., prints the numbers of those that are still running
 		[ "$1" = Z ] || [ "${20}" != "${one#*/}" ] || printf '%s ' "${one%/*}"
 	done
 }
-identify() { # sets self to the NUMBER/START of this shell
-	read -r self <"/proc/$$/stat"
+identify() { # sets self to the NUMBER/START of this shell, which may be a subshell
+	read -r self </proc/self/stat
 	set -- ${self##*) }
-	self=$$/${20}
+	self=${self%% *}/${20}
 }
 await() { # SECONDS NUMBER/START...
 	read -r now _ </proc/uptime

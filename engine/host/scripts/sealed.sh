@@ -1,8 +1,9 @@
 #!/bin/sh
 # Runs a program whose standard input and output are encrypted on their way through sudo; see sealed.go.
 #
-#	sealed.sh PUBLIC-KEY MAY-LEAVE-PROCESS PROGRAM ARGUMENT...
+#	sealed.sh PUBLIC-KEY MAY-LEAVE-PROCESS COMMAND...
 #
+# It runs in a subshell of wrap.sh, so COMMAND may be a function of that script.
 # PUBLIC-KEY is the controller's, as PEM. The script prints a new public key of its own as DER, a newline, and then
 # the encrypted output, which ends with the program's exit status. The encrypted input begins with the line
 # "sealed", so that the program never gets what a wrong key has made of it.
@@ -14,10 +15,6 @@ die() {
 }
 peer=$1 may_leave_process=$2
 shift 2
-command -v "$1" >/dev/null 2>&1 || {
-	printf '%s: command not found\n' "$1" >&2
-	exit 127
-}
 command -v openssl >/dev/null 2>&1 || die "missing on the host: openssl; install openssl"
 failure="openssl cannot encrypt what passes through sudo; check that it supports ECDH with P-256, and AES-256-CTR"
 

@@ -1,12 +1,12 @@
 #!/bin/sh
 # Runs a program with an environment and SIZE bytes of standard input.
 #
-#	wrap.sh SAY SIZE USER LIST ID NAME=VALUE... -- PROGRAM ARGUMENT...
+#	wrap.sh SAY EXIT-WORD SIZE USER LIST ID [nested SCRIPT ARGUMENT...] start_program NAME=VALUE... -- PROGRAM ARGUMENT...
 #
 # It keeps watching standard input, which ends if the connection is lost or the other side closes
 # it, and then ends the program. After printing that it is running (SAY, ready.sh) it waits for the
 # word go, so that a command that was cancelled by then never starts. After the program has exited, it
-# prints SAY as a marker; see background.go. If LIST is not empty, the program is entered in that file;
+# prints EXIT-WORD as a marker; see background.go. If LIST is not empty, the program is entered in that file;
 # see lock_commands.go. If ID is not empty either, so is its exit code.
 #
 # The left side of the pipe is the watcher. It prints its process ID, so that the right side can end
@@ -14,12 +14,20 @@
 # watcher only waits for it to exit.
 . ./ready.sh
 . ./end.sh
+. ./program.sh
+
+# Runs SCRIPT ARGUMENT... in a subshell. Another sh would have the program in its command line.
+# shellcheck disable=SC2317 # The arguments may name this function.
+nested() (
+	eval "shift
+$1"
+)
 
 [ -z "$1" ] || read -r _ || exit 125
-exit_word=$1 n=$2 user=$3 certbook_list=$4 certbook_once=$5 mark=
+exit_word=$2 n=$3 user=$4 certbook_list=$5 certbook_once=$6 mark=
 read -r certbook_id </proc/sys/kernel/random/uuid
 [ -n "$user" ] || mark=$certbook_id
-shift 5
+shift 6
 enter() { [ ! -e "$certbook_list" ] || printf '%s\n' "$*" >>"$certbook_list"; } 2>/dev/null
 if [ -n "$certbook_list" ]; then
 	identify
@@ -27,20 +35,9 @@ if [ -n "$certbook_list" ]; then
 	[ -e "$certbook_list" ] || exit 143 # The lock has ended, which would have ended the program.
 fi
 . ./environment.sh
-while [ "$1" != -- ]; do
-	# shellcheck disable=SC2163 # it is NAME=VALUE
-	export "$1"
-	shift
-done
-shift
-command -v "$1" >/dev/null 2>&1 || {
-	printf '%s: command not found in PATH=%s\n' "$1" "$PATH" >&2
-	enter exit "$certbook_id"
-	exit 127
-}
 exec 3<&0
 {
-	trap '' TERM
+	trap '' TERM TTIN TTOU # A program that reads the terminal stops its whole process group.
 	read -r pid _ _ _ group _ </proc/self/stat
 	printf '%s\n' "$pid"
 	# head reads only a few KiB at a time, which takes most of the time that a large file needs.
