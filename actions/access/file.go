@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"certbook/actions/controller"
-	"certbook/actions/internal/hostio/localfile"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine/system"
+	"certbook/internal/localfile"
 	"certbook/schema"
 	"certbook/schema/display"
 	"certbook/schema/lazy"

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/engine/system"
+	"certbook/internal/localfile"
 	"certbook/schema"
 	"certbook/schema/display"
 	"certbook/schema/foreign"
@@ -122,7 +122,7 @@ var (
 func ours(data []byte) bool { return versionKey().Match(data) && usualKey().Match(data) }
 
 // formatFile formats a file, unless check is set, and reports whether it was not formatted. The
-// file keeps its mode; if its name is a link, the file that it leads to is replaced.
+// file keeps its owner, mode and ACL; if its name is a link, the file that it leads to is replaced.
 func formatFile(name string, check bool) (bool, error) {
 	src, err := schema.ReadSource(name)
 	if err != nil {
@@ -139,5 +139,5 @@ func formatFile(name string, check bool) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return true, system.Replace(target, text, 0)
+	return true, localfile.Rewrite(target, text)
 }

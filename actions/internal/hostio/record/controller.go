@@ -13,9 +13,9 @@ import (
 
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/inrun"
-	"certbook/actions/internal/hostio/localfile"
 	"certbook/engine"
 	"certbook/engine/system"
+	"certbook/internal/localfile"
 )
 
 // Controller is the record of the files that runs write on the machine that runs Certbook. No host keeps any of it,

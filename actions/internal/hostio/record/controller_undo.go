@@ -13,8 +13,8 @@ import (
 	"strconv"
 
 	"certbook/actions/controller"
-	"certbook/actions/internal/hostio/localfile"
 	"certbook/engine"
+	"certbook/internal/localfile"
 	"certbook/schema/display"
 )
 
