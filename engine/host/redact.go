@@ -20,6 +20,8 @@ var (
 	doubleEnd = lazy.POSIX(`^([^"\\]|\\.)*"`)
 	singleEnd = lazy.POSIX(`^([^']|'')*'`)
 	quoted    = lazy.POSIX(`"([^"\\]|\\.)*"|'[^']*'`)
+	// nullMember matches the rest of a line of JSON whose value is null, before and after its redaction.
+	nullMember = lazy.POSIX(`^(null|REDACTED),[ \t\r]*$`)
 	// wordEnd matches the end of the value of a flag or variable: before the next one,
 	// before a line continuation, and before a closing bracket.
 	wordEnd = lazy.POSIX(`,?[ \t]+(-|\\\r?$|[A-Za-z_][A-Za-z0-9_]*=)|[]}, \t\r]*$`)
@@ -338,7 +340,7 @@ func (r *redactor) replaceValue(line *partialLine, name string, column int) {
 	case value[0] == '{' && (inBraces || isJSON): // The names within the mapping are checked one by one.
 	case isQuote(value[0]):
 		r.replaceQuoted(line)
-	case inBraces:
+	case inBraces, isJSON && nullMember().MatchString(value): // Without its comma, the text could no longer be parsed.
 		r.found = true
 		end := strings.IndexAny(value, ",}")
 		if end < 0 {

@@ -35,6 +35,7 @@ func redactions() map[string][2]string {
 		"flow":                  {"user: {client-certificate-data: Q, client-key-data: SECRET, token: SECRET}\n", "user: {client-certificate-data: Q, client-key-data: REDACTED, token: REDACTED}\n"},
 		"json":                  {`{"user":{"client-key-data":"SECRET","token" : "SECRET","id-token":null,"x":"y"}}`, `{"user":{"client-key-data":"REDACTED","token" : "REDACTED","id-token":REDACTED,"x":"y"}}`},
 		"json on lines":         {"{\n  \"token\": \"SECRET\",\n  \"refresh-token\":\n  \"SECRET\",\n  \"x\": 1\n}\n", "{\n  \"token\": \"REDACTED\",\n  \"refresh-token\":\nREDACTED\n  \"x\": 1\n}\n"},
+		"json with a null":      {"{\n  \"token\": null,\n  \"x\": 1\n}\n", "{\n  \"token\": REDACTED,\n  \"x\": 1\n}\n"},
 		"json in a string":      {`x: "{\"token\":\"SECRET\"}"`, `x: "{\"token\":REDACTED`},
 		"json of a volume":      {"{\n  \"secret\": {\n    \"secretName\": \"x\"\n  }\n}\n", "{\n  \"secret\": {\n    \"secretName\": \"x\"\n  }\n}\n"},
 		"empty variable":        {"Environment=\"TOKEN=\" \"B=c\"\n", "Environment=\"TOKEN=\" \"B=c\"\n"},

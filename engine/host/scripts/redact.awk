@@ -119,7 +119,7 @@ function values(s,   low, at, out, from, flow, q, n, name, open) {
 			if (s ~ /^[ \t\r]*$/ && name !~ /^--/) drop = at
 			continue
 		}
-		flow = substr(out, 1, at) ~ /[{,][ \t]*$/
+		flow = substr(out, 1, at) ~ /[{,][ \t]*$/ || name ~ /["\047]/ && s ~ /^[ \t]*(null|REDACTED),[ \t\r]*$/
 		match(s, /^[ \t]*/)
 		out = out substr(s, 1, RLENGTH)
 		s = substr(s, RLENGTH + 1)
