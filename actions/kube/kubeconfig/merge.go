@@ -23,8 +23,8 @@ type MergeOptions struct {
 }
 
 // MergeUser copies the client certificate and key of the current user of src, a kubeconfig
-// such as admin.conf, to the same user in dst, and removes other credentials there (files,
-// token, password). An outdated or damaged copy of the CA in that user's cluster is replaced
+// such as admin.conf, to the same user in dst, in place of any paths to them. That user keeps
+// its token or password. An outdated or damaged copy of the CA in that user's cluster is replaced
 // too. The rest of dst is unchanged byte for byte if its layout allows that;
 // otherwise values, order and comments are preserved.
 //
@@ -82,7 +82,7 @@ func MergeUser(dst, src []byte, opt MergeOptions) ([]byte, error) {
 				{"client-certificate-data", base64.StdEncoding.EncodeToString(user.CertData)},
 				{"client-key-data", key},
 			},
-			remove: []string{"client-certificate", "client-key", "token", "tokenFile", "username", "password"},
+			remove: []string{certFile, keyFile},
 		})
 		if err != nil {
 			return nil, err

@@ -114,7 +114,7 @@ func newPair(t testing.TB) pairOfConfs {
 
 func TestMergeUserTouchesOneEntry(t *testing.T) {
 	p := newPair(t)
-	want := strings.NewReplacer(kubetest.B64(p.old.PEM()), kubetest.B64(p.fresh.PEM()), `"old-key"`, `"`+p.key+`"`, "    token: stale\n", "").Replace(string(p.dst))
+	want := strings.NewReplacer(kubetest.B64(p.old.PEM()), kubetest.B64(p.fresh.PEM()), `"old-key"`, `"`+p.key+`"`).Replace(string(p.dst))
 	for _, user := range []string{"", "admin@ours"} {
 		got, err := MergeUser(p.dst, p.src, MergeOptions{User: user})
 		require.NoError(t, err)
@@ -172,12 +172,13 @@ func TestMergeUserLayouts(t *testing.T) {
 			k, err := ParseKubeconfig(got)
 			require.NoError(t, err)
 			require.Len(t, k.Users, 3)
+			hasToken := strings.Contains(entry, "token")
 			require.Equal(t, User{Name: "a", Token: true}, k.Users[0])
-			require.Equal(t, User{Name: "ours", CertData: p.fresh.PEM(), HasKey: true, Exec: strings.Contains(entry, "exec")}, k.Users[1])
+			require.Equal(t, User{Name: "ours", CertData: p.fresh.PEM(), HasKey: true, Token: hasToken, Exec: strings.Contains(entry, "exec")}, k.Users[1])
 			require.Equal(t, User{Name: "z", Token: true}, k.Users[2])
 			require.Contains(t, string(got), "# ünten")
 			require.Contains(t, string(got), "# end")
-			require.NotContains(t, string(got), "password")
+			require.Equal(t, name == "password", strings.Contains(string(got), "password: p"))
 			if name != "tagged" && name != "flow, lines" {
 				require.True(t, bytes.HasPrefix(got, []byte(head)), string(got))
 				require.True(t, bytes.HasSuffix(got, []byte(tail)), string(got))
@@ -204,7 +205,7 @@ func TestMergeUserJSON(t *testing.T) {
 		}
 		require.NoError(t, json.Unmarshal(got, &out), "still JSON: %s", got)
 		require.Equal(t, map[string]string{"token": "keep"}, out.Users[0].User)
-		require.Equal(t, map[string]string{"client-certificate-data": kubetest.B64(p.fresh.PEM()), "client-key-data": p.key}, out.Users[1].User)
+		require.Equal(t, map[string]string{"client-certificate-data": kubetest.B64(p.fresh.PEM()), "client-key-data": p.key, "token": "stale", "username": "u"}, out.Users[1].User)
 	}
 }
 
