@@ -56,6 +56,11 @@ func TestSignsKubeconfig(t *testing.T) {
 	inJSON, err := json.MarshalIndent(config, "", " ")
 	require.NoError(t, err)
 	nodetest.Put(t, at(adminConf), string(inJSON), 0o600)
+	nodetest.RunStep(t, signing("admin.conf", 1825), h)
+	require.True(t, json.Valid([]byte(nodetest.Text(t, at(adminConf)))))
+
+	inFlowStyle := strings.ReplaceAll(string(inJSON), `"`, "'")
+	nodetest.Put(t, at(adminConf), inFlowStyle, 0o600)
 	_, err = signing("admin.conf", 1825).Check(t.Context(), h)
 	require.ErrorContains(t, err, "only kubeadm can renew it")
 }

@@ -32,8 +32,9 @@ const (
 	serverURL          = "server"
 )
 
-// Line identifies a field on its own line: the Nth field of that name in the file, starting
-// at 1. That count also holds in the complete file if only a redacted one was read.
+// Line identifies a field that begins a line or, as in JSON, follows a brace or a comma: the Nth such
+// field of that name in the file, starting at 1. That count also holds in the complete file if only a
+// redacted one was read.
 type Line struct {
 	Field string
 	Nth   int
@@ -42,11 +43,10 @@ type Line struct {
 // Swap is a line of a kubeconfig and its replacement.
 type Swap struct{ Old, New Line }
 
-// lineField matches the field at the start of a line in a block mapping.
-var lineField = regexp.MustCompile(`^[- \t]*["']?([a-z][a-z-]*)["']?[ \t]*:`)
+// fieldName matches the name of a field that a Line can identify. edit-kubeconfig.awk counts the same fields.
+var fieldName = regexp.MustCompile(`(?m)(?:^[- \t]*["']?|[{,][ \t]*")([a-z][a-z-]*)["']?[ \t]*:`)
 
-// currentLines returns the fields of the current cluster and user that have their own line,
-// by name.
+// currentLines returns the fields of the current cluster and user that a Swap can replace, by name.
 func currentLines(data []byte) map[string]Line {
 	k, err := ParseKubeconfig(data)
 	if err != nil {
@@ -58,38 +58,54 @@ func currentLines(data []byte) map[string]Line {
 		return nil
 	}
 	s, lines := newSource(data), map[string]Line{}
+	fields := s.fields()
 	for _, of := range []struct{ list, field, name string }{{"clusters", "cluster", cluster.Name}, {"users", "user", user.Name}} {
 		i := slices.IndexFunc(input.Items(root, of.list), func(n *yaml.Node) bool { return input.Text(n, "name") == of.name })
 		m := input.Get(input.Items(root, of.list)[i], of.field)
-		if m == nil || m.Kind != yaml.MappingNode || m.Style&yaml.FlowStyle != 0 {
+		if m == nil || m.Kind != yaml.MappingNode {
 			continue
 		}
-		for j := 0; j < len(m.Content); j += 2 {
-			if _, _, ok := s.token(m.Content[j+1]); ok {
-				lines[m.Content[j].Value] = s.line(m.Content[j])
+		for j := 0; j < len(m.Content); j += nodesPerEntry {
+			key, value := m.Content[j], m.Content[j+1]
+			_, _, isOneToken := s.token(value)
+			if !isOneToken || isInFlowStyle(m) && !isLikeJSON(key, value) {
+				continue
+			}
+			if start, _, ok := s.token(key); ok {
+				lines[key.Value] = fields[start]
 			}
 		}
 	}
 	return lines
 }
 
-// line returns the Line of a key: it counts the lines with the same field up to it.
-func (s source) line(key *yaml.Node) Line {
-	l := Line{Field: key.Value}
-	for i := 1; i <= key.Line; i++ {
-		if m := lineField.FindSubmatch(s.data[s.lines[i-1]:s.lineEnd(i)]); m != nil && string(m[1]) == key.Value {
-			l.Nth++
+// isLikeJSON reports whether a key and its value are in double quotes, and on one line.
+func isLikeJSON(key, value *yaml.Node) bool {
+	return key.Style == yaml.DoubleQuotedStyle && value.Style == yaml.DoubleQuotedStyle && key.Line == value.Line
+}
+
+// fields returns the Line of each field, by the offset of its name or of the quote before that.
+func (s source) fields() map[int]Line {
+	fields := map[int]Line{}
+	counts := map[string]int{}
+	for _, match := range fieldName.FindAllSubmatchIndex(s.data, -1) {
+		start, end := match[2], match[3]
+		name := string(s.data[start:end])
+		counts[name]++
+		if bytes.HasSuffix(s.data[:start], []byte(`"`)) || bytes.HasSuffix(s.data[:start], []byte("'")) {
+			start--
 		}
+		fields[start] = Line{name, counts[name]}
 	}
-	return l
+	return fields
 }
 
 // Successor returns the lines to replace in old after a renewal: with the certificate and
 // key of renewed, and with its CA if the one in old is no longer in ca. The rest of old is
 // preserved. Both are redacted.
 //
-// There are no swaps if renewed already has the text of old. ok is false if old does not
-// have one field per line.
+// There are no swaps if renewed already has the text of old. ok is false if old is not
+// JSON and does not have one field per line.
 func Successor(old, renewed []byte, ca []*x509.Certificate) (swaps []Swap, ok bool) {
 	k, err := ParseKubeconfig(old)
 	if err != nil {

@@ -26,7 +26,7 @@ type Kubeconfig struct {
 	// MendCA also replaces a copy of the CA that lacks the first of Request.CAs.
 	MendCA bool
 
-	// MayRewrite allows a new file in kubeadm's form if the old one does not have one field per line.
+	// MayRewrite allows a new file in kubeadm's form if the old one cannot be edited.
 	MayRewrite bool
 }
 
@@ -85,10 +85,15 @@ func (r Request) requiredCAs() []*x509.Certificate {
 
 // CanKeepText reports whether Replace could put a new certificate into the old file, so that a plan knows it.
 func (r Request) CanKeepText() bool {
-	if r.Kind != kube.KindKubeconfig {
-		return true
-	}
-	_, ok := kubeconfig.Successor(r.Kubeconfig.Old.Data, r.kubeconfigWith([]byte("placeholder")), r.requiredCAs())
+	return r.Kind != kube.KindKubeconfig || CanEditKubeconfig(r.Kubeconfig.Old, r.requiredCAs())
+}
+
+// CanEditKubeconfig reports whether the certificate and key of the current user can be replaced in a kubeconfig, and
+// also its copy of the CA if that lacks the first of ca.
+func CanEditKubeconfig(file kube.File, ca []*x509.Certificate) bool {
+	value := inBase64([]byte("placeholder"))
+	fresh := newKubeconfig("https://placeholder", []byte("placeholder"), "placeholder", "client-certificate-data: "+value, "client-key-data: "+value)
+	_, ok := kubeconfig.Successor(file.Data, fresh, ca)
 	return ok
 }
 

@@ -55,6 +55,15 @@ func oddKubeconfigs(t *testing.T) map[string]oddKubeconfig {
 		cert, key, _ = strings.Cut(s[at:], "\n")
 		return s[:at], cert + "\n", key
 	}
+	inJSON := func(marshal func(any) ([]byte, error)) func(string) string {
+		return func(s string) string {
+			var config map[string]any
+			require.NoError(t, yaml.Unmarshal([]byte(s), &config))
+			text, err := marshal(config)
+			require.NoError(t, err)
+			return string(text) + "\n"
+		}
+	}
 	ca := kubetest.NewCA(t, "kubernetes")
 	foreign := nodetest.Kubeconfig(t, nodetest.Pair(ca), nodetest.Pair(kubetest.Issue(t, ca, kubetest.Leaf(t, "admin"))), "b", "admin-b")
 	return map[string]oddKubeconfig{
@@ -88,12 +97,12 @@ func oddKubeconfigs(t *testing.T) map[string]oddKubeconfig {
 			before, cert, key := user(s)
 			return strings.TrimSuffix(before, "\n") + " {" + strings.TrimSpace(cert) + ", " + strings.TrimSpace(key) + "}\n"
 		}},
-		"JSON": {unreadable: true, write: func(s string) string {
-			var config map[string]any
-			require.NoError(t, yaml.Unmarshal([]byte(s), &config))
-			text, err := json.Marshal(config)
-			require.NoError(t, err)
-			return string(text) + "\n"
+		"JSON":                      {write: inJSON(json.Marshal)},
+		"JSON with another cluster": {write: func(s string) string { return inJSON(json.Marshal)(nodetest.MergeKubeconfigs(t, s, foreign)) }},
+		"indented JSON with secrets": {write: func(s string) string {
+			s = strings.Replace(s, "users:\n", "users:\n- {name: t, user: {password: null, token: 'a,\"client-key-data\": {'}}\n", 1)
+			indented := func(config any) ([]byte, error) { return json.MarshalIndent(config, "", "\t") }
+			return inJSON(indented)(nodetest.MergeKubeconfigs(t, s, foreign) + "    token: mine\n")
 		}},
 	}
 }
@@ -122,7 +131,7 @@ func TestOddKubeconfigs(t *testing.T) {
 		}
 		require.ErrorIs(t, err, ErrFormat, name)
 		require.Equal(t, before, b.text(benchConf), name)
-		if name == "flow" || name == "JSON" {
+		if name == "flow" {
 			require.False(t, r.CanKeepText(), "a plan knows it")
 		}
 	}
@@ -142,8 +151,8 @@ func TestRewrittenKubeconfig(t *testing.T) {
 	b := newBench(t)
 	old, next := b.client("admin", 10), kubetest.NewCA(t, "next")
 	bundle := slices.Concat(next.PEM(), b.ca.PEM())
-	inJSON := oddKubeconfigs(t)["JSON"].write(strings.Replace(b.conf(old), kubetest.B64(b.ca.PEM()), kubetest.B64(bundle), 1))
-	for text, wantCA := range map[string][]byte{inJSON: bundle, "damaged": b.ca.PEM()} {
+	inFlowStyle := oddKubeconfigs(t)["flow"].write(strings.Replace(b.conf(old), kubetest.B64(b.ca.PEM()), kubetest.B64(bundle), 1))
+	for text, wantCA := range map[string][]byte{inFlowStyle: bundle, "damaged": b.ca.PEM()} {
 		r := b.kubeconfig(old, text)
 		r.Kubeconfig.MayRewrite = true
 		result, err := b.replace(r)
