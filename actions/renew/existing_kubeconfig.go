@@ -19,10 +19,11 @@ import (
 // existingKubeconfig is the file that gen-kubeconfig finds at its path.
 type existingKubeconfig struct {
 	exists     bool
-	file       kube.File
-	client     kube.Found         // its client certificate; Reason says why that cannot be read
-	cluster    kubeconfig.Cluster // the cluster of its current context
-	hasWrongCA bool               // Its copy of the CA is damaged, foreign or outdated.
+	file       kube.File             // In its text, the step's own context is the current one.
+	config     kubeconfig.Kubeconfig // the entries of that text; a damaged file has none
+	client     kube.Found            // its client certificate; Reason says why that cannot be read
+	cluster    kubeconfig.Cluster    // the cluster of its current context
+	hasWrongCA bool                  // Its copy of the CA is damaged, foreign or outdated.
 }
 
 // examineExisting reads the existing file, and finds the faults of its certificate and of its copy of the CA.
@@ -58,11 +59,19 @@ func (a *GenKubeconfig) examineExisting(ctx context.Context, p engine.Probe, lay
 	return old, err
 }
 
+// keptFile returns the file whose text gets the new certificate. It has no Data if none of that text can be kept.
+func (old existingKubeconfig) keptFile() kube.File {
+	file := old.file
+	if old.hasWrongCA && !old.cluster.HasCA { // The old text has no line for the CA.
+		file.Data = nil
+	}
+	return file
+}
+
 // compareWithCA finds the faults that a rotation or an extension of the CA leaves in a file that kubeadm does not know.
 // Another issuer or another CA for the server may be the site's choice, and so may any entry of a file with several.
 func (old *existingKubeconfig) compareWithCA(ca []*x509.Certificate) {
-	config, _ := kubeconfig.ParseKubeconfig(old.file.Data) // readExisting has parsed it.
-	if len(ca) == 0 || hasExtraEntries(config) || hasOtherIssuer(old.client.Leaf(), ca) {
+	if len(ca) == 0 || hasExtraEntries(old.config) || hasOtherIssuer(old.client.Leaf(), ca) {
 		return
 	}
 	if certificate.SignedBy(old.client.Leaf(), ca) == nil && !handshake.HasUnknownKey(ca[0]) {
@@ -95,16 +104,27 @@ func (a *GenKubeconfig) readExisting(ctx context.Context, p engine.Probe, layout
 		old.client.Reason = err.Error()
 		return old, nil
 	}
-	cluster, user, err := config.Current()
-	if err != nil {
-		old.client.Reason = err.Error()
-		return old, nil
+	old.config = config
+	if err := a.selectOwnContext(ctx, p, &old, layout); err != nil {
+		return old, refusal.Of(err, a.path())
 	}
-	old.cluster = cluster
+	old.cluster, _, _ = old.config.Current() // readClient has the same error.
+	old.client, err = a.readClient(ctx, p, old.config)
+	return old, err
+}
+
+// readClient returns the client certificate of the current context. Its Reason says why that cannot be read.
+func (a *GenKubeconfig) readClient(ctx context.Context, p engine.Probe, config kubeconfig.Kubeconfig) (kube.Found, error) {
+	client := kube.Found{KeyFile: a.path()}
+	_, user, err := config.Current()
+	if err != nil {
+		client.Reason = err.Error()
+		return client, nil
+	}
 	certData := user.CertData
 	for _, ref := range config.FileRefs(a.path()) {
 		if ref.Key() {
-			old.client.KeyFile = ref.Path
+			client.KeyFile = ref.Path
 		}
 		if !ref.Certificate() {
 			continue
@@ -112,16 +132,16 @@ func (a *GenKubeconfig) readExisting(ctx context.Context, p engine.Probe, layout
 		files, err := p.ReadFiles(ctx, ref.Path)
 		isReadable := err == nil && len(files) > 0 && files[0].Err == ""
 		if !isReadable {
-			old.client.Reason = "no certificate file " + ref.Path
-			return old, err
+			client.Reason = "no certificate file " + ref.Path
+			return client, err
 		}
 		certData = files[0].Data
 		if a.Name == kubelet {
-			old.client.Kind = kube.KindPEM // The kubelet rotates such a file, so it becomes due later.
+			client.Kind = kube.KindPEM // The kubelet rotates such a file, so it becomes due later.
 		}
 	}
-	if old.client.Chain, err = certificate.ParseChain(certData); err != nil {
-		old.client.Reason = err.Error()
+	if client.Chain, err = certificate.ParseChain(certData); err != nil {
+		client.Reason = err.Error()
 	}
-	return old, nil
+	return client, nil
 }

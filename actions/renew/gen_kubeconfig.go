@@ -82,6 +82,11 @@ not signed by the CA is replaced, and keeps its dates unless it is due. If only 
 copy of the CA is damaged, foreign or outdated, only that is replaced, for which the
 CA key is not needed.
 
+In a file with several users or clusters, in YAML or JSON, only the step's own entry
+changes, whichever context is current. That is the user whose certificate has the
+common name and is signed by this cluster's CA. If the step cannot tell which entry
+is its own, or cannot edit it, it fails. A token beside the certificate stays.
+
 For kubelet, the node's name is taken from the existing certificate, never from
 the hostname. If kubelet.conf embeds a certificate or refers to another one, but
 there is a valid kubelet-client-current.pem, kubelet.conf is only changed to refer
@@ -162,6 +167,9 @@ func (a *GenKubeconfig) checkExisting(ctx context.Context, p engine.Probe, old e
 	case problem != "":
 		return a.planNewCertificate(ctx, p, old, problem, layout, now)
 	case a.onlyCAIsWrong:
+		if err := a.checkCanReplaceCA(old, layout); err != nil {
+			return engine.Result{}, err
+		}
 		change.From = display.Message("has a wrong copy of the CA")
 		change.To = "as in ca.crt"
 		change.Cost = node.KeepsAPI(renewalTakes)
@@ -222,7 +230,11 @@ func (a *GenKubeconfig) planNewCertificate(
 	if err != nil {
 		return engine.Result{}, err
 	}
-	a.warnings = slices.Concat(cluster.warnings, ofIssuer, a.warnOfGroups(old, true))
+	ofLoss, err := a.checkKeepsEntries(old, layout)
+	if err != nil {
+		return engine.Result{}, err
+	}
+	a.warnings = slices.Concat(cluster.warnings, ofIssuer, ofLoss, a.warnOfGroups(old, true))
 	change := engine.Change{
 		Subject: a.path(),
 		Path:    a.path(),
@@ -323,9 +335,7 @@ func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.La
 			return err
 		}
 	}
-	if old.hasWrongCA && !old.cluster.HasCA {
-		old.file.Data = nil // The old text has no line for the CA, so it cannot be kept.
-	}
+	old.file = old.keptFile()
 	if a.rotates() {
 		if done, err := a.reuseRotatedPair(ctx, h, layout, old.file); done || err != nil {
 			return err

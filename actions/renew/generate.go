@@ -35,7 +35,7 @@ func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, facts hostF
 		},
 		CAs:        kube.ChainOf(found, "ca"),
 		Algorithm:  kube.CommonAlgorithm(found),
-		Kubeconfig: issue.Kubeconfig{Old: old.file, Server: cluster.server, Trusted: cluster.cas, MendCA: true, MayRewrite: true},
+		Kubeconfig: issue.Kubeconfig{Old: old.file, Server: cluster.server, Trusted: cluster.cas, MendCA: true, MayRewrite: old.mayRewrite()},
 	}
 	if request.Issuer, err = a.issuer(ctx, h, facts, old, subject); err != nil {
 		return err

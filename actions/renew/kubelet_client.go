@@ -2,6 +2,7 @@ package renew
 
 import (
 	"context"
+	"fmt"
 	"path"
 	"time"
 
@@ -95,6 +96,9 @@ func (a *GenKubeconfig) rotatePair(ctx context.Context, h engine.Host, facts hos
 	conf := request.Kubeconfig
 	if done, err := a.referToLink(ctx, h, facts.layout, conf.Old); done || err != nil {
 		return err
+	}
+	if !conf.MayRewrite {
+		return fmt.Errorf("%s: %w", a.path(), issue.ErrFormat)
 	}
 	// The old kubelet.conf is missing or cannot be edited, so a new one is written.
 	cas := kubeconfig.KeptCA(conf.Old.Data, request.CAs)

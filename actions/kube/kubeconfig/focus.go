@@ -36,12 +36,22 @@ func (k Kubeconfig) ContextOf(commonName string, ca []*x509.Certificate) string 
 		return n
 	}
 	best, name := fit(k.CurrentContext), ""
+	isElsewhere := !k.trustsIn(k.CurrentContext, ca)
 	for _, c := range k.Contexts {
-		if n := fit(c.Name); n > best && (n == both || c.User == commonName) {
+		n := fit(c.Name)
+		leadsBackToCluster := isElsewhere && n == sameCA && k.trustsIn(c.Name, ca) // The administrator may have another name.
+		if n > best && (n == both || c.User == commonName || leadsBackToCluster) {
 			best, name = n, c.Name
 		}
 	}
 	return name
+}
+
+// trustsIn reports whether the cluster of a context has a copy of the CA, which is the first of ca.
+func (k Kubeconfig) trustsIn(context string, ca []*x509.Certificate) bool {
+	k.CurrentContext = context
+	cluster, _, _ := k.Current() // Without a cluster, there is no copy.
+	return trustsSigner(cluster, ca)
 }
 
 // WithContext returns a kubeconfig with another current context. The result is for reading: all other

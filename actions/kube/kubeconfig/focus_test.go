@@ -39,3 +39,19 @@ func TestContextOfFindsTheAdministratorOfThisCluster(t *testing.T) {
 		require.Equal(t, c.want, k.ContextOf("admin", []*x509.Certificate{ca.Cert}), name)
 	}
 }
+
+func TestContextOfLeavesAnotherClusterForAnAdministratorWithAnotherName(t *testing.T) {
+	ca, other := kubetest.NewCA(t, "kubernetes"), kubetest.NewCA(t, "kubernetes")
+	k := Kubeconfig{
+		CurrentContext: "theirs",
+		Clusters:       []Cluster{{Name: "theirs", CAData: other.PEM()}, {Name: "ours", CAData: ca.PEM()}},
+		Contexts:       []Context{{"theirs", "theirs", "theirs"}, {"ours", "ours", "ours"}},
+		Users: []User{
+			{Name: "theirs", CertData: kubetest.Issue(t, other, kubetest.Leaf(t, "kubernetes-admin")).PEM()},
+			{Name: "ours", CertData: kubetest.Issue(t, ca, kubetest.Leaf(t, "admin")).PEM()},
+		},
+	}
+	require.Equal(t, "ours", k.ContextOf("kubernetes-admin", []*x509.Certificate{ca.Cert}))
+	k.Contexts[0].Cluster = "ours"
+	require.Empty(t, k.ContextOf("kubernetes-admin", []*x509.Certificate{ca.Cert}), "the current user needs a repair")
+}
