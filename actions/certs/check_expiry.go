@@ -152,6 +152,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		copyWarnings = append(copyWarnings, c.warnings...)
 	}
 	out.StaleCopies = slices.Compact(out.StaleCopies)
+	copyWarnings = append(copyWarnings, warnOfDroppedCAs(host.homeConfigs, kube.Find(found, "ca"))...)
 	if host.homeConfigsErr != nil {
 		copyWarnings = append(copyWarnings, host.homeConfigsErr.Error())
 	}
