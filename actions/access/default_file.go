@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"certbook/engine"
+	"certbook/schema/display"
 )
 
 const extension = ".kubeconfig"
@@ -15,9 +18,8 @@ const extension = ".kubeconfig"
 // Several users can have the same NAME, because some characters are not allowed in a file's name. If that
 // file has another user, the default is NAME-2.kubeconfig, and so on.
 func FileOf(user string) string {
-	stem := strings.TrimLeft(strings.Map(safeInFileName, user), ".-")
-	numbered, _ := filepath.Glob(stem + "-[0-9]*" + extension) // The stem has no special characters, so the pattern is valid.
-	for _, name := range append([]string{stem + extension}, numbered...) {
+	stem := stemOf(user)
+	for _, name := range filesWith(stem) {
 		if users := usersIn(name); len(users) == 1 && users[0] == user {
 			return name
 		}
@@ -27,6 +29,27 @@ func FileOf(user string) string {
 		name = fmt.Sprintf("%s-%d%s", stem, n, extension)
 	}
 	return name
+}
+
+func stemOf(user string) string { return strings.TrimLeft(strings.Map(safeInFileName, user), ".-") }
+
+// filesWith returns NAME.kubeconfig, and those of its numbered variants that exist.
+func filesWith(stem string) []string {
+	numbered, _ := filepath.Glob(stem + "-[0-9]*" + extension) // The stem has no special characters, so the pattern is valid.
+	return append([]string{stem + extension}, numbered...)
+}
+
+// warnOfPassedOverFiles names the files that have a certificate of the user, and are not the default because they have other users too.
+func (p *planner) warnOfPassedOverFiles() {
+	if p.User == "" || !slices.Equal(p.Files, []string{FileOf(p.User)}) {
+		return
+	}
+	for _, name := range filesWith(stemOf(p.User)) {
+		if users := usersIn(name); len(users) > 1 && slices.Contains(users, p.User) {
+			p.warn(display.Message("%s has other users besides %q, so %s is used in its place; to renew the certificate in it, add %s",
+				name, p.User, p.Files[0], engine.Command{Argv: []string{"--kubeconfig", name}}.Line()))
+		}
+	}
 }
 
 func safeInFileName(r rune) rune {

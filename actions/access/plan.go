@@ -38,6 +38,7 @@ func (r Request) plan(m master) (*planner, error) {
 	}
 	p := &planner{Request: r, master: m, files: files}
 	p.reviewNames()
+	p.warnOfPassedOverFiles()
 	if r.Server != "" && !m.hasAddress(r.Server) {
 		p.warn(display.Message("the address %s was not tried; the master knows the API as %s", r.Server, m.server()))
 	}
