@@ -112,7 +112,7 @@ func (x exchange) changes() (list []engine.Change) {
 		file := x.dir.File(target.Name, ".csr")
 		list = append(list, engine.Change{
 			Subject: target.Path, From: target.Expiry(), To: "requested", Controller: file,
-			Why: display.Message("an external CA must sign %s", file),
+			Why: display.Message("an external CA must sign %s", file), Warnings: warnOfUnrequestedNames(target),
 		})
 	}
 	return list
@@ -178,7 +178,8 @@ func (a *requestOthers) read(ctx context.Context, p engine.Probe) (exchange, err
 // Check implements engine.Action.
 func (a *requestOthers) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	x, err := a.read(ctx, p)
-	return engine.Result{Changes: x.changes(), Findings: x.findings}, err
+	changes := x.changes()
+	return engine.Result{Changes: changes, Findings: x.findings, Warnings: warningsOf(changes)}, err
 }
 
 // Apply implements engine.Applier.

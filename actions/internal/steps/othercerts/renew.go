@@ -36,6 +36,7 @@ type renewOthers struct {
 	renewed  []string         // the paths that Apply has replaced
 	done     []engine.Change  // of Apply
 	findings []engine.Finding // of Apply
+	warnings []string         // about what Apply has replaced or requested
 	follows  bool             // The old files are back, and only the services have to follow.
 	issue.Reversible
 	workspace engine.Workspace
@@ -63,6 +64,9 @@ func RenewSpec() engine.Spec {
 subject, SANs, usages and chain, and its files keep their owner, mode and links. The
 CA signs on the host that has its key. For an external CA the step writes a CSR, and
 installs the certificate on a later run. The old files are saved for a rollback.
+
+Of the SANs, it keeps DNS names, IP addresses, URIs and email addresses. The plan and
+the run name any other SAN or extension that is lost, such as a CRL address.
 
 Then each unit or container is reloaded once, and its port must serve the new
 certificate. After a rollback it is reloaded again.
@@ -152,6 +156,7 @@ func (w work) changes() (list []engine.Change) {
 		list = append(list, engine.Change{
 			Subject: c.Name, Path: c.Path, Also: issue.KeyFile(c.Found),
 			From: c.Expiry(), To: "renewed", Why: w.policy.why(c), Before: c.Evidence(), Cost: node.KeepsAPI(takes),
+			Warnings: w.warnOfLosses(c),
 		})
 	}
 	for _, c := range w.copies {
@@ -177,7 +182,7 @@ func (a *renewOthers) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		return engine.Result{}, err
 	}
 	res := engine.Result{Changes: w.changes(), Done: a.done, Findings: slices.Concat(w.findings, a.findings), Outputs: renewal{a.renewed}}
-	res.Warnings = a.reloader.warnings
+	res.Warnings = slices.Concat(a.reloader.warnings, a.warnings, warningsOf(res.Changes))
 	if !a.Reload {
 		return res, nil
 	}
@@ -195,6 +200,7 @@ func (a *renewOthers) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
+	a.warnings = append(a.warnings, warningsOf(w.changes())...)
 	if err := w.exchange.send(ctx, h); err != nil {
 		return err
 	}
@@ -306,7 +312,7 @@ func otherBlocks(text []byte) (blocks []byte) {
 // Follow implements engine.Follower.
 func (a *renewOthers) Follow() {
 	a.follows = true
-	a.renewed, a.done, a.findings = nil, nil, nil
+	a.renewed, a.done, a.findings, a.warnings = nil, nil, nil, nil
 	a.reloader.Follow()
 }
 
