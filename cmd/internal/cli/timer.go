@@ -39,6 +39,9 @@ Install it on each control-plane node, or with -i on one machine for all of
 them. The timers do not start together, and a run waits while another one is
 working on the cluster.
 
+A timer with the same --name is replaced, so repeat all flags that it should keep.
+The command names those that are lost, and prints the old command.
+
 If you have configured a maintenance window, the timer is scheduled inside it.
 Times that can miss the window, or the days of renew_before, are refused.
 
@@ -87,6 +90,7 @@ anything. The exit code is 3 if something is missing.`,
 				fmt.Fprint(std.out, unit)
 				return nil
 			}
+			warnOfReplacedTimer(std.err, unit)
 			if err := unit.Install(cmd.Context()); err != nil {
 				return rootHint(err)
 			}

@@ -23,28 +23,45 @@ func Installed(dir string) []Timer {
 	var timers []Timer
 	files, _ := filepath.Glob(filepath.Join(dir, "*.timer")) // The pattern is valid.
 	for _, file := range files {
-		commands := setting(strings.TrimSuffix(file, ".timer")+".service", "ExecStart")
-		if len(commands) == 0 {
-			continue
+		if timer, ok := read(file, withDropIns); ok {
+			timers = append(timers, timer)
 		}
-		timer := Timer{Name: filepath.Base(file), Command: words(commands[0])}
-		delay := "0"
-		for _, value := range setting(file, "RandomizedDelaySec") {
-			delay = value // The last one counts.
-		}
-		for _, calendar := range setting(file, "OnCalendar") {
-			timer.Schedules = append(timer.Schedules, Schedule{calendar, delay})
-		}
-		timers = append(timers, timer)
 	}
 	return timers
 }
 
-// setting returns the values of a key in a unit and in what 'systemctl edit' has added to it.
-func setting(unit, key string) []string {
+// AsWritten returns the timer with a name, such as certbook, without what 'systemctl edit' has added to it.
+func AsWritten(dir, name string) (timer Timer, ok bool) {
+	return read(filepath.Join(dir, name+".timer"), func(unit string) []string { return []string{unit} })
+}
+
+// read reads a timer and its service. filesOf returns the files with the settings of a unit.
+func read(file string, filesOf func(unit string) []string) (timer Timer, ok bool) {
+	commands := setting(filesOf(strings.TrimSuffix(file, ".timer")+".service"), "ExecStart")
+	if len(commands) == 0 {
+		return Timer{}, false
+	}
+	timer = Timer{Name: filepath.Base(file), Command: words(commands[0])}
+	delay := "0"
+	for _, value := range setting(filesOf(file), "RandomizedDelaySec") {
+		delay = value // The last one counts.
+	}
+	for _, calendar := range setting(filesOf(file), "OnCalendar") {
+		timer.Schedules = append(timer.Schedules, Schedule{calendar, delay})
+	}
+	return timer, true
+}
+
+// withDropIns returns a unit, and the files that 'systemctl edit' has added to it.
+func withDropIns(unit string) []string {
 	dropIns, _ := filepath.Glob(unit + ".d/*.conf")
+	return append([]string{unit}, dropIns...)
+}
+
+// setting returns the values of a key in the files of a unit.
+func setting(files []string, key string) []string {
 	var values []string
-	for _, file := range append([]string{unit}, dropIns...) {
+	for _, file := range files {
 		text, _ := os.ReadFile(file) // A missing file has no values.
 		for line := range strings.Lines(string(text)) {
 			name, value, _ := strings.Cut(line, "=")
