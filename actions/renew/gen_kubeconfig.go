@@ -73,7 +73,8 @@ temporary directory, with mode 0600, and checked: it must parse, certificate and
 key must match, and the common name, organizations and CA must be correct. It gets
 the server URL and CA bundle of the existing file, and then replaces it
 atomically, with the same owner and mode. If anything fails, the old file is
-unchanged. Missing directories are created with mode 0755.
+unchanged. Missing directories are created with mode 0755. Other users and clusters
+in the file stay, whichever context is current.
 
 A file with another client_name or other organizations is replaced. Otherwise a
 valid file is not changed: renew-certs already renews admin.conf,
@@ -83,9 +84,9 @@ copy of the CA is damaged, foreign or outdated, only that is replaced, for which
 CA key is not needed.
 
 In a file with several users or clusters, in YAML or JSON, only the step's own entry
-changes, whichever context is current. That is the user whose certificate has the
-common name and is signed by this cluster's CA. If the step cannot tell which entry
-is its own, or cannot edit it, it fails. A token beside the certificate stays.
+changes. That is the user whose certificate has the common name and is signed by
+this cluster's CA. If the step cannot tell which entry is its own, or cannot edit
+it, it fails. A token beside the certificate stays.
 
 For kubelet, the node's name is taken from the existing certificate, never from
 the hostname. If kubelet.conf embeds a certificate or refers to another one, but

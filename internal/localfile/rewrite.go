@@ -21,7 +21,7 @@ func Rewrite(name string, data []byte) error {
 
 // writeInPlace cuts the file only after it has written, so that a full disk does not leave it empty.
 func writeInPlace(name string, data []byte) error {
-	f, err := os.OpenFile(name, os.O_WRONLY, 0) // #nosec G304 -- The user has named the file.
+	f, err := os.OpenFile(name, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}

@@ -100,6 +100,9 @@ docs/development/failures.md:
   - case: A kubeconfig was edited by hand.
     tests: [cmd/acceptance/renewal TestTrapEditedKubeconfigs]
     sources: [s16]
+  - case: The current context of a kubeconfig is that of another cluster.
+    tests: [cmd/acceptance/renewal TestKubeconfigsKeepOtherEntries]
+    sources: []
   - case: A kubeconfig names the files of its certificate, key or CA.
     tests: [cmd/acceptance/renewal TestTrapEditedKubeconfigs]
     sources: [s47]

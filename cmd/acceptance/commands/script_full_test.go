@@ -10,7 +10,7 @@ import (
 
 // TestScriptWithPrograms is TestScript for the scripts that need other programs.
 func TestScriptWithPrograms(t *testing.T) {
-	hosttest.Needs(t, "ssh-keygen", "systemd-analyze")
+	hosttest.Needs(t, "ssh-keygen", "systemd-analyze", "setfacl")
 	runScripts(t, "testdata/script-full")
 }
 
