@@ -143,8 +143,10 @@ type Attempt struct {
 	Changes  []Change          // that it intended
 	Replaced map[string]string // by path: the SHA-256 that a file had before; the last files may be missing
 	Verified bool              // the step has succeeded
+	Force    bool              // 'certbook rollback --force' undoes it even where others have changed the same thing
 
 	wroteFiles bool // It is also set for a command, whose files are not in Replaced.
+	intentAt   int  // It is the number of the event that has announced its last change.
 	restored   bool // a later rollback has restored the files of the host
 }
 
@@ -173,6 +175,8 @@ type (
 	noteTaker    = contract.NoteTaker[Host]                   // It keeps notes on the host for later runs.
 	rechecker    = contract.Rechecker[Result, Finding]        // It tells what a repeated check could not see.
 	describer    = contract.Describer                         // It has facts that depend on its arguments.
+
+	restoreChecker = contract.RestoreChecker[Probe, Attempt] // It tells whether a rollback would meet a conflict.
 )
 
 // descriptionOf returns what an action says about itself. The action may be nil.

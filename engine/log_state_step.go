@@ -134,6 +134,7 @@ func (op *loggedOperation) beginChange(s *loggedStep, e Event) {
 		s.applied = append(s.applied, attempt)
 	}
 	s.IntentAt = op.eventNumber
+	s.lastApplied().intentAt = op.eventNumber
 	s.intent = e.Changes
 	s.try = e.Attempt
 	s.status = ""

@@ -30,6 +30,7 @@ func (x *execution) rollbackBatch(ctx context.Context, p *PlannedPlay, batch []s
 	if !slices.ContainsFunc(batch, hasFailed) {
 		cause = gateError{&AttentionError{What: "another host of the batch was held back"}}
 	}
+	x.revertInOrder(ctx, p, names)
 	x.forEachHost(names, func(h *hostState) { x.rollback(ctx, p, h, cause) })
 }
 
@@ -110,7 +111,10 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState, 
 	complete, keptFiles := true, false
 	for _, a := range slices.Backward(h.applied) {
 		if s := runOf(a); s.rollbackOf(a) == Reverted {
-			err := s.revert(ctx, a)
+			err := a.revertErr
+			if !a.isRevertedInOrder {
+				err = s.revert(ctx, a)
+			}
 			complete = complete && err == nil
 			keptFiles = keptFiles || isKept(err)
 			leavesFiles := err != nil && !isKept(err) && a.step.savesFiles()

@@ -25,6 +25,7 @@ type Undo struct {
 	Files     string             // the step of the rollback that restores files
 	Processes string             // the step after which Followers are applied again
 	Covers    func(Applied) bool // reports whether the rollback's own steps are enough for a step
+	Force     bool               // see [Attempt].Force
 }
 
 // originalStep is the step of the operation that a step of its rollback stands for.
@@ -60,7 +61,8 @@ type stepToUndo struct {
 //  4. the steps up to [Undo].Processes, and then each [Follower] again, the first one first;
 //  5. the rest of the playbook, and finally of the plays that the operation has left open.
 //
-// After all hosts, a last play undoes the steps with once. It fails on hosts where something is left, and names it.
+// After all hosts, a last play undoes the steps with once. If several hosts have written one object, it also undoes all
+// changes of objects. It fails on hosts where something is left, and names it.
 func (p *Plan) Undoing(u Undo) *Plan {
 	out := *p
 	out.Plays = slices.Clone(p.Plays)
@@ -79,6 +81,7 @@ func (p *Plan) Undoing(u Undo) *Plan {
 	files := play.index(u.Files)
 	b.restoresFiles = play.Steps[files].Action
 	b.addUndoSteps()
+	out.addToLookAhead(b.restoresFiles, at, b.conflictChecks())
 
 	afterProcesses := max(files, play.index(u.Processes)) + 1
 	last := b.lastPlay(play, play.Steps[files].Action)
@@ -111,7 +114,16 @@ type undoBuilder struct {
 	guards    map[string][]Attempt // by host: the attempts that have saved files, oldest first
 
 	// The new steps, by their place in the rollback.
-	beforeFiles, afterFiles, followers, finally, afterAllHosts []PlannedStep
+	beforeFiles, afterFiles, followers, finally []PlannedStep
+	afterAllHosts                               []pendingUndo
+
+	reverts          []pendingUndo // all that revert a step, wherever they are
+	hasSharedObjects bool
+}
+
+// originalOf returns the step of the operation that has applied something. Its step is nil if the documents are missing.
+func (b *undoBuilder) originalOf(a Applied) originalStep {
+	return b.originals[resume.StepKey{Host: a.Host, Step: a.Step}]
 }
 
 // loadOriginal gives the plan of the operation the results from its logs, so that the arguments of its steps
@@ -184,9 +196,9 @@ func (b *undoBuilder) addUndoSteps() {
 	}
 	b.guards = map[string][]Attempt{}
 	for _, a := range applied {
-		step := b.originals[resume.StepKey{Host: a.Host, Step: a.Step}].step
-		b.guards[a.Host] = append(b.guards[a.Host], step.guards(a.Attempts)...)
+		b.guards[a.Host] = append(b.guards[a.Host], b.originalOf(a).step.guards(a.Attempts)...)
 	}
+	b.hasSharedObjects = b.sharesObjects(applied)
 	for i, a := range slices.Backward(applied) {
 		if !slices.Contains(b.hosts, a.Host) || b.Covers(a) {
 			continue
@@ -218,8 +230,11 @@ func (b *undoBuilder) addUndoneByHand(a Applied) {
 
 // addUndoStep adds the step that undoes another, or notes that there is none.
 func (b *undoBuilder) addUndoStep(a Applied, ranAfterFirstFile bool) {
-	original := b.originals[resume.StepKey{Host: a.Host, Step: a.Step}]
+	original := b.originalOf(a)
 	original.attempts = a.Attempts
+	for i := range original.attempts {
+		original.attempts[i].Force = b.Force
+	}
 	original.restoresFiles = b.restoresFiles
 	how, whyNot := b.how(a, original)
 	if how == NothingToRevert {
@@ -229,11 +244,15 @@ func (b *undoBuilder) addUndoStep(a Applied, ranAfterFirstFile bool) {
 	if how != NotReverted {
 		step := newUndoStep(&original, how).onlyOn(a.Host)
 		entry.undoneBy = step.ID
+		undo := pendingUndo{host: a.Host, step: step, original: original}
+		if how == Reverted {
+			b.reverts = append(b.reverts, undo)
+		}
 		switch {
 		case how == Reapplied:
 			b.followers = slices.Insert(b.followers, 0, step)
-		case len(b.hostsRelyingOn(a, original)) > 0:
-			b.afterAllHosts = append(b.afterAllHosts, step)
+		case len(b.hostsRelyingOn(a, original)) > 0, b.hasSharedObjects && original.step.spec.ChangesObjects:
+			b.afterAllHosts = append(b.afterAllHosts, undo)
 		case ranAfterFirstFile:
 			original.guards = b.guards[a.Host]
 			b.beforeFiles = append(b.beforeFiles, step)
@@ -305,12 +324,17 @@ func (b *undoBuilder) hostsRelyingOn(a Applied, original originalStep) []string 
 // lastPlay returns the play that follows the rollback of all hosts. action is what the log calls its last step.
 func (b *undoBuilder) lastPlay(rollback *PlannedPlay, action string) PlannedPlay {
 	checkRemains := ownStep("remains", action, func(s *stepRun) Action { return remainsAction{s} })
+	lastChangeFirst(b.afterAllHosts)
+	var steps []PlannedStep
+	for _, undo := range b.afterAllHosts {
+		steps = append(steps, undo.step)
+	}
 	return PlannedPlay{
 		Name:        "left",
 		Group:       rollback.Group,
 		Batches:     [][]string{slices.Sorted(maps.Keys(b.plan.toUndo))},
 		OnFailure:   "continue",
-		Steps:       append(b.afterAllHosts, checkRemains),
+		Steps:       append(steps, checkRemains),
 		maxFailures: len(b.hosts),
 		vars:        rollback.vars,
 	}

@@ -175,6 +175,9 @@ type execution struct {
 	runLocks        []*heldRunLock // the locks that steps have taken
 	runLockErr      error          // why one of them was lost
 
+	objectTurns objectTurns
+	applies     atomic.Int64 // It counts the calls of Apply on all hosts.
+
 	changedInputs sync.Map // It has a list of inputs for each processOnHost; see run_failed_starts.go.
 
 	forecast forecast.Run // It has what the steps of a plan would have changed so far.

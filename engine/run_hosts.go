@@ -69,6 +69,12 @@ type appliedStep struct {
 	final bool
 	// shared is set if the step has run once for all hosts, and others rely on it.
 	shared bool
+
+	order int64 // It is the number of its last Apply among those of all hosts, or 0.
+
+	// isRevertedInOrder is set if the step was reverted before the rollback of its host began. See revertInOrder.
+	isRevertedInOrder bool
+	revertErr         error
 }
 
 // changes reports whether the step may have changed the host.

@@ -46,6 +46,13 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 	if err := s.prepareRestart(ctx, action, res.Changes); err != nil {
 		return false, res, err
 	}
+	if object := objectOf(s.step, res.Changes); object != "" {
+		release, err := s.objectTurns.take(ctx, object)
+		if err != nil {
+			return false, res, err
+		}
+		defer release()
+	}
 	if err := s.logIntent(ctx, res.Changes); err != nil {
 		return false, res, err
 	}
@@ -150,6 +157,7 @@ func (s *stepRun) markApplied(a Applier) {
 	} else if known.action == nil {
 		known.action, known.intent = a, s.intent
 	}
+	s.applied().order = s.applies.Add(1)
 	if s.step.spec.effect(a) == Changes {
 		s.h.dirty = true
 	}

@@ -62,6 +62,12 @@ type Rechecker[Result, Finding any] interface {
 	HasMissed(now Result, earlier Finding) bool
 }
 
+// RestoreChecker is an engine.Restorer that can tell whether it would refuse, because somebody else has changed the same
+// thing. 'certbook rollback' asks it before it changes any host, unless it is forced.
+type RestoreChecker[Probe, Attempt any] interface {
+	CheckRestore(ctx context.Context, p Probe, earlier Attempt) error
+}
+
 // Describer is an action with facts that depend on its arguments, or on what it has done. Those that never vary belong
 // in engine.Spec.
 type Describer interface {

@@ -60,6 +60,7 @@ func (j *Job) continued(plan *engine.Plan) (*engine.Plan, error) {
 		undo := *j.earlier.undo
 		undo.Past.Settled = j.answers.done
 		undo.Covers = rollback.Covered(plan)
+		undo.Force = rollback.IsForced(plan)
 		plan = plan.Undoing(undo)
 	}
 	err := plan.Undecided(RunDirFlag(j.cluster.opt.RunDir))

@@ -25,6 +25,16 @@ func Covered(rollback *engine.Plan) func(engine.Applied) bool {
 	}
 }
 
+// IsForced reports whether a rollback overwrites what others have changed since the run.
+func IsForced(rollback *engine.Plan) bool {
+	for _, host := range rollback.HostNames() {
+		if rollback.Hosts[host].Vars["force"] != true {
+			return false
+		}
+	}
+	return true
+}
+
 // isFollower reports whether an action restarts or reloads a program, which a rollback has to do again.
 func isFollower(spec engine.Spec) bool {
 	_, follows := spec.New(engine.Workspace{}).(engine.Follower)
