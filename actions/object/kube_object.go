@@ -9,17 +9,15 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
-	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/model/fields"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
-	"certbook/actions/replaced"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
@@ -33,8 +31,10 @@ type KubeObject struct {
 	Kubeconfig string                  `yaml:"kubeconfig" default:"/etc/kubernetes/admin.conf" doc:"a kubeconfig under /etc/kubernetes on the host"`
 
 	workspace engine.Workspace
-	saved     bool // what was there before is in a file
-	changed   bool
+	hasRecord bool     // Apply has begun the record on the host.
+	hasSent   bool     // Apply has sent a change, which may have been made.
+	changed   bool     // Apply has changed the object.
+	warnings  []string // They say what that change takes away.
 }
 
 // identity is what identifies an object.
@@ -73,13 +73,15 @@ func KubeObjectSpec() engine.Spec {
 		Scope:          engine.ScopeAnyHostAsRoot,
 		ChangesObjects: true,
 		Summary:        "create, change, delete or read a Kubernetes object",
-		Doc: `Uses kubectl (1.18 or later) and admin.conf on the host. The API server compares the
-object with the manifest (server-side apply as a dry run); if they are the same,
-there is nothing to do. Fields outside the manifest are unchanged.
+		Doc: `Uses kubectl (1.18 or later) and admin.conf on the host. The API server merges the
+manifest into the object (server-side apply as a dry run), and the fields that
+differ are then written. Fields outside the manifest are unchanged, even if an
+earlier manifest had them. The API server replaces a few fields as a whole, such
+as nodeSelector and args; the plan warns if that removes something.
 
-The old object is saved on the host, and an automatic rollback restores it. So does
-'certbook rollback', provided that the run's playbook, overlays and inventory are
-unchanged.
+A rollback undoes only the fields that the step has changed. If somebody has
+changed one of them since, that is a conflict. 'certbook rollback' needs the run's
+playbook, overlays and inventory unchanged.
 
 Secret variables are allowed in the manifest. With files, a Secret gets the content of files
 on the host, such as a renewed certificate and its key. The host sends it to the API server;
@@ -103,6 +105,8 @@ var (
 	_ engine.Restorer  = (*KubeObject)(nil)
 	_ engine.Reverter  = (*KubeObject)(nil)
 	_ engine.Validator = (*KubeObject)(nil)
+
+	_ contract.RestoreChecker[engine.Probe, engine.Attempt] = (*KubeObject)(nil)
 )
 
 // secretKey matches a key in the data of a Secret.
@@ -184,7 +188,7 @@ func (a *KubeObject) identity() (identity, error) {
 
 // Check implements engine.Action.
 func (a *KubeObject) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	id, err := a.identity()
+	c, err := a.client(p)
 	if err != nil {
 		return engine.Result{}, err
 	}
@@ -193,167 +197,81 @@ func (a *KubeObject) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 			return engine.Result{}, lookup.NoFile(ctx, p, "kubeconfig", a.Kubeconfig)
 		}
 	}
-	change := engine.Change{Subject: id.String()}
+	var change engine.Change
 	switch a.Verb {
 	case "get":
-		out, err := a.ask(ctx, p, id, "json")
-		return engine.Result{Outputs: Object{Found: len(out) > 0, JSON: string(out)}}, err
+		out, err := p.Query(ctx, c.command("get", "--ignore-not-found", "-o", "json"))
+		return engine.Result{Outputs: Object{Found: len(out.Stdout) > 0, JSON: string(out.Stdout)}}, err
 	case "delete":
-		var out []byte
-		out, err = a.ask(ctx, p, id, "name")
-		if change.To = "deleted"; len(out) > 0 {
-			change.From, change.Why = "present", "will be deleted"
-		}
+		change, err = checkDeleted(ctx, c)
 	default:
-		change.To = "as in the manifest"
-		change.From, err = a.difference(ctx, p)
+		change, err = a.checkApplied(ctx, c)
 	}
+	change.Subject = c.id.String()
 	res := engine.Result{Outputs: Object{}}
 	switch {
 	case err != nil:
 	case change.From != "":
-		res.Changes = []engine.Change{change}
+		a.warnings = change.Warnings
+		res.Changes, res.Warnings = []engine.Change{change}, a.warnings
 	case a.changed:
-		res.Done = []engine.Change{change}
+		res.Done, res.Warnings = []engine.Change{change}, a.warnings
+	default:
+		res.Unchanged = a.hasRecord && !a.hasSent // Another host has made the same change first.
 	}
 	return res, err
 }
 
-// ask gets the object in a format of kubectl. The result is empty if there is none.
-func (a *KubeObject) ask(ctx context.Context, p engine.Probe, id identity, format string) ([]byte, error) {
-	out, err := p.Query(ctx, a.kubectl(p, id, "get", "--ignore-not-found", "-o", format))
-	return out.Stdout, err
+// checkDeleted returns the change that deletes the object. Its From is empty if there is nothing to do.
+func checkDeleted(ctx context.Context, c client) (engine.Change, error) {
+	change := engine.Change{To: "deleted"}
+	out, err := c.host.Query(ctx, c.command("get", "--ignore-not-found", "-o", "name"))
+	if len(out.Stdout) > 0 {
+		change.From, change.Why = "present", "will be deleted"
+	}
+	if c.id.Kind == "ServiceAccount" {
+		change.Warnings = []string{display.Message(
+			"deleting %s revokes its tokens for good; a rollback brings the account back without them", c.id)}
+	}
+	return change, err
 }
 
-// difference says how the object differs from the manifest, "" if it does not.
-func (a *KubeObject) difference(ctx context.Context, p engine.Probe) (string, error) {
+// checkApplied returns the change that applies the manifest. Its From is empty if there is nothing to do.
+func (a *KubeObject) checkApplied(ctx context.Context, c client) (engine.Change, error) {
+	change := engine.Change{To: "as in the manifest"}
 	names := slices.Sorted(maps.Values(a.Files))
-	files, err := p.ReadFiles(ctx, names...)
+	files, err := c.host.ReadFiles(ctx, names...)
 	if err != nil {
-		return "", err
+		return change, err
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == name }) {
-			return "", lookup.NoFile(ctx, p, "files", name)
+			return change, lookup.NoFile(ctx, c.host, "files", name)
 		}
 	}
 	if i := slices.IndexFunc(files, func(f engine.File) bool { return f.Pending }); i >= 0 {
-		return "older than " + files[i].Path + " will be", nil
+		change.From = "older than " + files[i].Path + " will be"
+		return change, nil
 	}
-	diff, err := a.send(p, "compare", "diff")
-	if err != nil {
-		return "", err
+	seen, err := a.preview(ctx, c, c.host.Query, "", a.Files)
+	if err != nil || !seen.differs() {
+		return change, err
 	}
-	_, err = p.Query(ctx, diff)
-	if kubeapi.LacksFlag(err, "--server-side") { // Its exit status is the same as for a difference.
-		return "", display.Errorf("kube-object needs kubectl 1.18 or later on this host; use run-command instead")
+	change.From = "different from the manifest"
+	if removed := fields.Removed(seen.now, seen.applied); len(removed) > 0 {
+		change.Warnings = []string{display.Message(
+			"%s loses %s, because the API server replaces such fields as a whole; add to the manifest what should stay",
+			c.id, listPaths(removed))}
 	}
-	if exit, ok := errors.AsType[*engine.ExitError](err); ok && exit.Code == 1 { // greater if it has failed
-		return "different from the manifest", nil
-	}
-	return "", err
+	return change, nil
 }
 
-// Apply implements engine.Applier.
-func (a *KubeObject) Apply(ctx context.Context, h engine.Host) error {
-	id, err := a.identity()
-	if err != nil {
-		return err
+// listPaths names some fields for a message.
+func listPaths(paths []fields.Path) string {
+	const most = 6
+	var names []string
+	for _, field := range paths {
+		names = append(names, field.String())
 	}
-	if err := a.save(ctx, h, id); err != nil {
-		return err
-	}
-	change := a.kubectl(h, id, "delete", "--ignore-not-found")
-	if a.Verb == "apply" {
-		if change, err = a.send(h, "change", "apply"); err != nil {
-			return err
-		}
-	}
-	if _, err := h.Exec(ctx, change); err != nil {
-		return err
-	}
-	a.changed = true
-	return nil
-}
-
-// old is the file with the object as it was before, empty if there was none.
-func (a *KubeObject) old() string { return path.Join(a.workspace.Replaced(), "object.json") }
-
-func (a *KubeObject) save(ctx context.Context, h engine.Host, id identity) error {
-	if a.saved {
-		return nil
-	}
-	stash := replaced.Stash{Dir: a.workspace.Replaced()}
-	if err := stash.Prepare(ctx, h); err != nil {
-		return err
-	}
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", h.Path(stash.Dir)}}); err != nil {
-		return err
-	}
-	get := a.kubectl(h, id, "get", "--ignore-not-found", "-o", "json")
-	get.Stdout = a.old()
-	if _, err := h.Exec(ctx, get); err != nil {
-		return err
-	}
-	a.saved = true
-	return nil
-}
-
-const (
-	restoreWithin = 2 * time.Minute // longer than the restart of an API server
-	restorePause  = 2 * time.Second // between two attempts
-)
-
-// Revert implements engine.Reverter.
-func (a *KubeObject) Revert(ctx context.Context, h engine.Host) error {
-	id, err := a.identity()
-	if err != nil || !a.saved {
-		return err
-	}
-	kubectl := node.KubectlCommand(h, a.Kubeconfig)
-	restore := engine.Script("restore "+id.String(), restoreScript, append([]string{h.Path(a.old())}, kubectl.Argv...)...)
-	restore.Env, restore.Stdin = kubectl.Env, id.json()
-	ctx, cancel := context.WithTimeout(ctx, restoreWithin)
-	defer cancel()
-	err = node.Poll(ctx, restorePause, func(ctx context.Context) (bool, string, error) {
-		_, err := h.Exec(ctx, restore)
-		if err != nil {
-			return false, err.Error(), nil
-		}
-		return true, "", nil
-	})
-	if err != nil {
-		return display.Errorf("%w; the old object is in %s", err, a.old())
-	}
-	return nil
-}
-
-// send returns the command that passes the manifest to kubectl.
-func (a *KubeObject) send(p engine.Probe, what, verb string) (engine.Command, error) {
-	id, err := a.identity()
-	if err != nil {
-		return engine.Command{}, err
-	}
-	text, err := a.text()
-	if err != nil {
-		return engine.Command{}, err
-	}
-	args := []string{strconv.Itoa(len(a.Files))}
-	for _, key := range slices.Sorted(maps.Keys(a.Files)) {
-		args = append(args, key, p.Path(a.Files[key]))
-	}
-	if len(a.Files) > 0 {
-		text = text[:len(text)-1] // the script adds the data
-	}
-	kubectl := node.KubectlCommand(p, a.Kubeconfig, verb, "--server-side", "--force-conflicts", "--field-manager=certbook", "-f", "-")
-	c := engine.Script(what+" "+id.String(), sendScript, append(args, kubectl.Argv...)...)
-	c.Env, c.Stdin = append(kubectl.Env, "KUBECTL_EXTERNAL_DIFF="), text
-	return c, nil
-}
-
-// kubectl returns a command for the object.
-func (a *KubeObject) kubectl(p engine.Probe, id identity, args ...string) engine.Command {
-	c := node.KubectlCommand(p, a.Kubeconfig, append(args, "-f", "-")...)
-	c.Stdin = id.json()
-	return c
+	return display.Names(slices.Compact(names), most)
 }

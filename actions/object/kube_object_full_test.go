@@ -9,5 +9,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestKubeObjectSecret, TestKubeObjectDelete)
+	hosttest.EachShell(t, TestKubeObjectSecret, TestKubeObjectDelete, TestOddStrings, TestRunOfAnEarlierRelease)
 }

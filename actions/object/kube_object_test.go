@@ -1,10 +1,8 @@
 package object
 
 import (
+	"encoding/base64"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,58 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"gopkg.in/yaml.v3"
 )
-
-// cluster is a cluster with room for one object, and a host with a fake kubectl.
-type cluster struct {
-	engine.Host
-	at  func(string) string
-	dir string
-}
-
-// kubectl stands for kubectl and the API server. Its first three arguments are flags.
-const kubectl = `#!/bin/sh
-dir=%s
-echo "$*" >>"$dir/calls"
-shift 3
-for last; do :; done
-if [ "$last" = - ]; then sent=$(cat); else sent=$(cat "$last"); fi
-if [ -e "$dir/down" ]; then
-	rm "$dir/down"
-	echo connection refused >&2
-	exit 2
-fi
-case $1 in
-diff)
-	[ "$sent" != "$(cat "$dir/object" 2>/dev/null)" ] || exit 0
-	echo "$sent"
-	exit 1
-	;;
-get) [ ! -e "$dir/object" ] || cat "$dir/object" ;;
-patch) echo "$sent" ;;
-create) [ ! -e "$dir/object" ] && echo "$sent" >"$dir/object" ;;
-replace) [ -e "$dir/object" ] && echo "$sent" >"$dir/object" ;;
-apply) echo "$sent" >"$dir/object" && echo "$sent" ;;
-delete) rm -f "$dir/object" ;;
-esac
-`
-
-func newCluster(t *testing.T) *cluster {
-	t.Helper()
-	h, at := nodetest.TempHost(t)
-	c := &cluster{Host: h, at: at, dir: t.TempDir()}
-	nodetest.Put(t, at("/usr/bin/kubectl"), fmt.Sprintf(kubectl, c.dir), 0o755)
-	return c
-}
-
-// object returns the object as JSON, "" if there is none.
-func (c *cluster) object(t *testing.T) string {
-	t.Helper()
-	data, err := os.ReadFile(filepath.Join(c.dir, "object"))
-	if !errors.Is(err, fs.ErrNotExist) {
-		require.NoError(t, err)
-	}
-	return strings.TrimSpace(string(data))
-}
 
 // action returns an action for a manifest in YAML, whose old object is saved below run.
 func action(t *testing.T, run, manifest string) *KubeObject {
@@ -93,6 +39,8 @@ func TestPlanRefusesKubectl115(t *testing.T) {
 	require.ErrorContains(t, err, "needs kubectl 1.18 or later")
 }
 
+type texts = map[string]string
+
 func TestKubeObjectSecret(t *testing.T) {
 	c := newCluster(t)
 	secret := func(run string) *KubeObject {
@@ -104,56 +52,135 @@ func TestKubeObjectSecret(t *testing.T) {
 	_, err := secret("r0").Check(t.Context(), c)
 	require.ErrorContains(t, err, "files: this host has no file /pki/client.crt")
 
+	key := strings.Repeat("T0KEN ", 40) // more than a line of base64
 	nodetest.Put(t, c.at("/pki/client.crt"), "certificate\n", 0o644)
-	nodetest.Put(t, c.at("/pki/client.key"), strings.Repeat("T0KEN ", 40), 0o600) // more than a line of base64
+	nodetest.Put(t, c.at("/pki/client.key"), key, 0o600)
 	first := secret("r1")
 	res, err := first.Check(t.Context(), c)
 	require.NoError(t, err)
 	require.Equal(t, []engine.Change{{Subject: "Secret monitoring/etcd-client", From: "different from the manifest", To: "as in the manifest"}}, res.Changes)
 	nodetest.RunStep(t, first, c)
 	nodetest.RequireClean(t, secret("r2"), c)
-	var got struct {
-		StringData map[string]string
-		Data       map[string][]byte
-	}
-	require.NoError(t, json.Unmarshal([]byte(c.object(t)), &got))
-	require.Equal(t, map[string]string{"user": "prometheus"}, got.StringData)
-	require.Equal(t, map[string][]byte{"tls.crt": []byte("certificate\n"), "tls.key": []byte(strings.Repeat("T0KEN ", 40))}, got.Data)
-	require.NotContains(t, nodetest.Text(t, filepath.Join(c.dir, "calls")), "VDBLRU4g", "other users can see arguments")
+	require.Equal(t, texts{"user": "prometheus", "tls.crt": "certificate\n", "tls.key": key}, c.data(t))
 
-	before := c.object(t)
+	c.write(t, "patch", `{"name": "their password"}`)
 	nodetest.Put(t, c.at("/pki/client.crt"), "renewed\n", 0o644)
 	second := secret("r3")
 	nodetest.RunStep(t, second, c)
-	require.NotEqual(t, before, c.object(t))
+	require.Equal(t, texts{"user": "prometheus", "tls.crt": "renewed\n", "tls.key": key, "name": "their password"}, c.data(t))
+	c.write(t, "patch", `{"later": "x"}`)
 	require.NoError(t, second.Revert(t.Context(), c))
-	require.Equal(t, before, c.object(t))
-	require.NoError(t, first.Revert(t.Context(), c))
-	require.Empty(t, c.object(t), "there was none before")
+	require.Equal(t, texts{"user": "prometheus", "tls.crt": "certificate\n", "tls.key": key, "name": "their password", "later": "x"}, c.data(t))
+
+	require.ErrorContains(t, first.Revert(t.Context(), c), "somebody has changed data.later, data.name of Secret monitoring/etcd-client")
+	require.NoError(t, first.Restore(t.Context(), c, engine.Attempt{Workspace: first.workspace, Force: true}))
+	require.Nil(t, c.data(t), "there was none before")
+
+	seen := c.told.String() + nodetest.Text(t, filepath.Join(c.dir, "calls"))
+	for _, value := range []string{"T0KEN ", "their password"} {
+		require.NotContains(t, seen, value)
+		require.NotContains(t, seen, base64.StdEncoding.EncodeToString([]byte(value)))
+	}
+}
+
+func TestConflictChangesNoField(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.write(t, "create", `{"crt": "old", "key": "old"}`)
+	a := action(t, "r1", "{"+secretIdentity+", stringData: {crt: new, key: new}}")
+	nodetest.RunStep(t, a, c)
+	attempt := engine.Attempt{Workspace: a.workspace, Verified: true}
+	require.NoError(t, a.CheckRestore(t.Context(), c, attempt))
+
+	c.write(t, "patch", `{"crt": "theirs", "other": "theirs"}`)
+	const conflict = "somebody has changed data.crt of Secret monitoring/etcd-client since the run, so it stays as it is; " +
+		"the old object is in /var/lib/certbook/replaced/r1/object/changes/1/before.json"
+	require.ErrorContains(t, a.CheckRestore(t.Context(), c, attempt), conflict)
+	require.ErrorContains(t, a.Restore(t.Context(), c, attempt), conflict)
+	require.Equal(t, texts{"crt": "theirs", "key": "new", "other": "theirs"}, c.data(t))
+
+	attempt.Force = true
+	require.NoError(t, a.Restore(t.Context(), c, attempt))
+	require.Equal(t, texts{"crt": "old", "key": "old", "other": "theirs"}, c.data(t))
+	kept := nodetest.Text(t, c.at("/var/lib/certbook/replaced/r1/object/changes/1/undo/before.json"))
+	require.Contains(t, kept, `"crt": "dGhlaXJz"`)
+}
+
+// TestWriteBetweenReadAndPatch has somebody change the same key just before the patch arrives.
+func TestWriteBetweenReadAndPatch(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.write(t, "create", `{"user": "old"}`)
+	c.before(t, "patch", `sed -i 's/b2xk/dGhlaXJz/; s/"resourceVersion": "1"/"resourceVersion": "2"/' "$dir/`+secretFile+`"`)
+	a := action(t, "r1", etcdClient)
+	nodetest.RunStep(t, a, c)
+	require.NoError(t, a.Revert(t.Context(), c))
+	require.Equal(t, texts{"user": "theirs"}, c.data(t))
+}
+
+// TestRetriedStep applies a step twice, the second time with a new action, as after a lost connection.
+func TestRetriedStep(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.write(t, "create", `{"user": "old"}`)
+	nodetest.RunStep(t, action(t, "r1", etcdClient), c)
+	c.write(t, "patch", `{"other": "theirs"}`)
+	a := action(t, "r1", "{"+secretIdentity+", stringData: {user: newer}}")
+	nodetest.RunStep(t, a, c)
+	for range 2 { // A repeated rollback has nothing left to do.
+		require.NoError(t, a.Revert(t.Context(), c))
+		require.Equal(t, texts{"user": "old", "other": "theirs"}, c.data(t))
+	}
+}
+
+func TestChangeOfAnotherHostIsNoChange(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	a := action(t, "r1", etcdClient)
+	c.write(t, "create", `{"user": "prometheus"}`)
+	require.NoError(t, a.Apply(t.Context(), c))
+	res, err := a.Check(t.Context(), c)
+	require.NoError(t, err)
+	require.True(t, res.Unchanged)
+}
+
+// TestOddStrings passes strings that look like JSON or like placeholders through the host's sed and awk.
+func TestOddStrings(t *testing.T) {
+	c := newCluster(t)
+	odd := texts{"quotes": `"a": ["b\"`, "slash": `c:\`, "number": "#1", "empty": "", "lines": "---\n%s <ü>\t\u0085\n", "zero": "0", "zeros": "00"}
+	odd["large"] = strings.Repeat(`{"a": "\\"}`, 3000)
+	configMap := func(run string, data texts) *KubeObject {
+		text, err := json.Marshal(data)
+		require.NoError(t, err)
+		escaped := strings.ReplaceAll(string(text), "\u0085", `\u0085`)
+		return action(t, run, "{apiVersion: v1, kind: ConfigMap, metadata: {name: odd}, data: "+escaped+"}")
+	}
+	stored := func() texts {
+		var object struct{ Data texts }
+		require.NoError(t, json.Unmarshal([]byte(nodetest.Text(t, filepath.Join(c.dir, "configmap.default.odd.json"))), &object))
+		return object.Data
+	}
+	nodetest.RunStep(t, configMap("r1", odd), c)
+	require.Equal(t, odd, stored())
+	plain := texts{}
+	for key := range odd {
+		plain[key] = "plain"
+	}
+	a := configMap("r2", plain)
+	nodetest.RunStep(t, a, c)
+	require.NoError(t, a.Revert(t.Context(), c))
+	require.Equal(t, odd, stored())
 }
 
 // TestKubeObjectServerRestarts reverts an object while the API server restarts.
 func TestKubeObjectServerRestarts(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	a := action(t, "r1", etcdClient)
 	nodetest.RunStep(t, a, c)
-	require.NotEmpty(t, c.object(t))
-	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "down"), nil, 0o600))
+	c.before(t, "get", refuseConnection)
 	require.NoError(t, a.Revert(t.Context(), c))
-	require.Empty(t, c.object(t))
-}
-
-// TestKubeObjectOutput keeps the content of a Secret on the host, which kubectl prints.
-func TestKubeObjectOutput(t *testing.T) {
-	c := newCluster(t)
-	a := action(t, "r1", etcdClient)
-	for _, verb := range []string{"diff", "apply"} {
-		command, err := a.send(c, "test", verb)
-		require.NoError(t, err)
-		out, err := c.Exec(t.Context(), command)
-		require.Equal(t, verb == "diff", err != nil)
-		require.Empty(t, out.Stdout)
-	}
+	require.Nil(t, c.data(t))
 }
 
 func TestKubeObjectDelete(t *testing.T) {
@@ -164,40 +191,63 @@ func TestKubeObjectDelete(t *testing.T) {
 		return a
 	}
 	nodetest.RequireClean(t, remove(), c)
-	nodetest.RunStep(t, action(t, "r0", etcdClient), c)
-	before := c.object(t)
+	c.write(t, "create", `{"key": "old"}`)
 	a := remove()
 	nodetest.RunStep(t, a, c)
-	require.Empty(t, c.object(t))
+	require.Nil(t, c.data(t))
 	require.NoError(t, a.Revert(t.Context(), c))
-	require.Equal(t, before, c.object(t))
+	require.Equal(t, texts{"key": "old"}, c.data(t))
+}
+
+func TestRunOfAnEarlierRelease(t *testing.T) {
+	c := newCluster(t)
+	a := action(t, "r1", etcdClient)
+	attempt := engine.Attempt{Workspace: a.workspace, Verified: true}
+	require.ErrorContains(t, a.Restore(t.Context(), c, attempt), "it is unknown what the object was before run r1")
+
+	c.write(t, "create", `{"user": "old", "lost": "old"}`)
+	saved := c.at("/var/lib/certbook/replaced/r1/object/object.json")
+	nodetest.Put(t, saved, nodetest.Text(t, filepath.Join(c.dir, secretFile)), 0o600)
+	require.NoError(t, os.Remove(filepath.Join(c.dir, secretFile)))
+	c.write(t, "create", `{"user": "prometheus", "later": "theirs"}`)
+	require.NoError(t, a.Restore(t.Context(), c, attempt))
+	require.Equal(t, texts{"user": "old", "lost": "old", "later": "theirs"}, c.data(t))
+
+	nodetest.Put(t, saved, "", 0o600)
+	require.NoError(t, os.Remove(filepath.Join(c.dir, secretFile)))
+	c.write(t, "create", `{"user": "prometheus"}`)
+	require.ErrorContains(t, a.Restore(t.Context(), c, engine.Attempt{Workspace: a.workspace}), "it is unknown")
+	require.NoError(t, a.Restore(t.Context(), c, attempt))
+	require.Nil(t, c.data(t), "that run has created it")
 }
 
 func TestKubeObjectGet(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	a := action(t, "r1", "{apiVersion: v1, kind: ConfigMap, metadata: {name: freeze}}")
 	a.Verb = "get"
 	res, err := a.Check(t.Context(), c)
 	require.NoError(t, err)
 	require.Equal(t, Object{}, res.Outputs)
-	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "object"), []byte("{}"), 0o600))
+	nodetest.Put(t, filepath.Join(c.dir, "configmap.default.freeze.json"), `{"data": {"frozen": "yes"}}`, 0o600)
 	res, err = a.Check(t.Context(), c)
 	require.NoError(t, err)
-	require.Equal(t, Object{Found: true, JSON: "{}"}, res.Outputs)
+	require.True(t, res.Outputs.(Object).Found)
+	require.Contains(t, res.Outputs.(Object).JSON, `"frozen": "yes"`)
 	require.Empty(t, res.Changes)
 }
 
 // TestKubeObjectUnavailable changes nothing if the old object cannot be saved.
 func TestKubeObjectUnavailable(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	a := action(t, "r1", etcdClient)
-	down := filepath.Join(c.dir, "down")
-	require.NoError(t, os.WriteFile(down, nil, 0o600))
+	c.before(t, "get", refuseConnection)
 	_, err := a.Check(t.Context(), c)
 	require.ErrorContains(t, err, "compare Secret monitoring/etcd-client: exit status 2: connection refused")
-	require.NoError(t, os.WriteFile(down, nil, 0o600))
+	c.before(t, "get", refuseConnection)
 	require.ErrorContains(t, a.Apply(t.Context(), c), "connection refused")
-	require.Empty(t, c.object(t))
+	require.Nil(t, c.data(t))
 	require.NoError(t, a.Revert(t.Context(), c), "there is nothing to undo")
 }
 

@@ -11,6 +11,12 @@ var scripts embed.FS
 
 // The comment at the top of each script says what it does, and with which arguments.
 var (
-	sendScript    = script.Read(scripts, "send.sh")
-	restoreScript = script.Read(scripts, "restore.sh")
+	placeholdersProgram = script.Read(scripts, "placeholders.awk")
+
+	previewScript = script.Read(scripts, "preview.sh")
+	showScript    = script.Read(scripts, "show.sh")
+	fillScript    = script.Read(scripts, "fill.sh")
+	changeScript  = script.Read(scripts, "change.sh")
+	listScript    = script.Read(scripts, "list.sh")
+	forgetScript  = script.Read(scripts, "forget.sh")
 )

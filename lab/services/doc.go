@@ -1,4 +1,4 @@
 // Package services has the tests of other_certificates with a real haproxy and a real etcd on loopback. openssl
 // and etcdctl judge the results. The tests of restart-service use a real systemd in namespaces of its own, and need
-// root. All need the build tag full.
+// root. Those of kube-object use real API servers. All need the build tag full.
 package services

@@ -240,25 +240,33 @@ if [ "$1" = restart ]; then
 fi
 printf 'LoadState=loaded\nActiveState=active\nExecMainStartTimestampMonotonic=%s\n' "$(cat "$dir/unit")"`
 
+// watchSecret is a kubectl that notes each change of the Secret of the example etcd-secret, and keeps its data in the file "secret".
+const watchSecret = `
+case "$4 $*" in
+patch*/undo/*) note restore ;;
+patch*) note apply; [ ! -e "$dir/no-apply" ] || exit 1 ;;
+esac
+"${0%/local/bin/*}/bin/kubectl" "$@" || exit
+[ "$4" != patch ] || sed -n '/"data"/,/}/p' "$dir` + secretObject + `" | tr -d ' \n' >"$dir/secret"`
+
+const (
+	secretObject = "/objects/secret.monitoring.etcd-client.json"
+	oldData      = `"data":{"tls.crt":"b2xk"},`
+	oldSecret    = `{"apiVersion":"v1",` + oldData + `"kind":"Secret","metadata":{"name":"etcd-client","namespace":"monitoring"}}`
+)
+
 // TestCustomizationsOfCopies runs the examples that bring renewed certificates to others: to a
 // Secret in the cluster, to a unit of the master, and to a host that is no master.
 func TestCustomizationsOfCopies(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewCustomized(t, "etcd-secret", "restart-unit", "etcd-copy")
-	s.Program(t, "kubectl", `
-case "$4 $5" in
-"diff --server-side") [ "$(cat)" = "$(cat "$dir/secret")" ] ;;
-"apply --server-side") note apply; [ ! -e "$dir/no-apply" ] && cat >"$dir/secret" ;;
-"get --ignore-not-found") cat "$dir/secret" ;;
-"patch --local") for last; do :; done; cat "$last" ;;
-"replace -f") note restore; cat >"$dir/secret" ;;
-*) exec "${0%/local/bin/*}/bin/kubectl" "$@" ;;
-esac`)
+	s.Program(t, "kubectl", watchSecret)
 	s.Program(t, "systemctl", backupUnit)
 	prometheus, copies := filepath.Join(s.Dir, "prometheus"), filepath.Join(s.Dir, "copies")
 	for file, text := range map[string]string{
-		s.Dir + "/secret": "old",
-		s.Dir + "/unit":   "1",
+		s.Dir + "/secret":    oldData,
+		s.Dir + secretObject: oldSecret,
+		s.Dir + "/unit":      "1",
 		prometheus + "/etc/prometheus/etcd-client.crt": "old",
 		s.Site:      "version: 1\nname: site\nvars: {copies: " + copies + "}\nsteps: [{id: etcd_secret, retry: null}]\n",
 		s.Inventory: strings.NewReplacer("groups:\n", "  prometheus: {connection: local, root: "+prometheus+"}\ngroups:\n  monitoring: {hosts: [prometheus]}\n").Replace(nodetest.Text(t, s.Inventory)),
@@ -280,7 +288,7 @@ esac`)
 	code, _, calls = run("-f", fails)
 	require.Equal(t, 1, code)
 	require.Equal(t, []string{"restart", "apply", "restore", "restart"}, calls)
-	require.Equal(t, "old", nodetest.Text(t, s.Dir+"/secret"))
+	require.Equal(t, oldData, nodetest.Text(t, s.Dir+"/secret"))
 
 	// Nobody takes the new certificate: the renewal stands, and each failure is reported.
 	s.Breaks(t, "apply", true)

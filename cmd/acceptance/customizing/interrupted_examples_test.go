@@ -155,12 +155,8 @@ case "$2 $4 $5" in
 "get m1 "*) ;;
 drain* | uncordon*) note "$2 $3" ;;
 *" etcd-m1 --") note snapshot ;;
-*" diff --server-side") [ "$(cat)" = "$(cat "$dir/secret")" ] ;;
-*" apply --server-side") note apply; cat >"$dir/secret" ;;
-*" get --ignore-not-found") cat "$dir/secret" ;;
-*" patch --local") for last; do :; done; cat "$last" ;;
-*" replace -f") note restore; cat >"$dir/secret" ;;
-*) exec "${0%/local/bin/*}/bin/kubectl" "$@" ;;
+*)`+watchSecret+`
+	;;
 esac`)
 	s.Program(t, "systemctl", backupUnit)
 	s.Program(t, "pin", `note "pin $1"`)
@@ -170,8 +166,9 @@ esac`)
 		nodetest.Put(t, other+"/usr/bin/"+name, "#!/bin/sh\nexit 127\n", 0o755)
 	}
 	for file, text := range map[string]string{
-		s.Dir + "/secret": "old",
-		s.Dir + "/unit":   "1",
+		s.Dir + "/secret":                              oldData,
+		s.Dir + secretObject:                           oldSecret,
+		s.Dir + "/unit":                                "1",
 		other + "/etc/prometheus/etcd-client.crt":      "old",
 		m1 + "/root/.kube/config":                      nodetest.Text(t, m1+"/etc/kubernetes/admin.conf"),
 		other + "/root/.kube/config":                   nodetest.Text(t, m1+"/etc/kubernetes/admin.conf"),

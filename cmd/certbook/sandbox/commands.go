@@ -69,6 +69,21 @@ var commands = map[string][]command{
 		{"get (nodes|node|no) m[123]", []option{kubeconfigFlag, {"output", "o", `jsonpath=\{\.spec\.unschedulable\}`}}, getUnschedulable},
 		{"get", []option{kubeconfigFlag, serverFlag, timeoutFlag, rawFlag}, rawRequest},
 		{"create|replace", []option{kubeconfigFlag, serverFlag, timeoutFlag, rawFlag, {"validate", "", "false"}, {"filename", "f", "-"}}, rawRequest},
+		{
+			"get", objectFlags(ignoreNotFoundFlag, option{"output", "o", "json|name"}, option{"show-managed-fields", "", noValue}),
+			objectRequest("ignore-not-found", "output"),
+		},
+		{
+			"apply", objectFlags(jsonFlag, fieldManagerFlag,
+				option{"server-side", "", noValue}, option{"force-conflicts", "", noValue}, option{"dry-run", "", "server"}),
+			objectRequest("output", "server-side", "force-conflicts", "dry-run"),
+		},
+		{"create", objectFlags(jsonFlag, fieldManagerFlag, option{"validate", "", "false"}), objectRequest("output")},
+		{
+			"patch", objectFlags(jsonFlag, fieldManagerFlag, option{"type", "", "merge"}, option{"patch-file", "", anyValue}),
+			objectRequest("output", "type", "patch-file"),
+		},
+		{"delete", objectFlags(ignoreNotFoundFlag), objectRequest("ignore-not-found")},
 	},
 	"crictl": {
 		{"ps", []option{quietFlag, {"name", "", anyValue}, {"output", "o", "json|table"}}, listContainers},

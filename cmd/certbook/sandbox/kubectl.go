@@ -18,7 +18,7 @@ import (
 	"certbook/schema/display"
 )
 
-// leasePath is that of the lease of lock-cluster, the only object that the sandbox stores.
+// leasePath is that of the lease of lock-cluster. objects.go has the other objects that the sandbox stores.
 const leasePath = kube.LeasesPath + "/certbook"
 
 // rawRequest is 'kubectl get --raw', and the same with create or replace. The API server must accept the request first.

@@ -14,7 +14,7 @@ insert:
         action: kube-object
         when: host.name == vars.etcd_client_of
         with:
-          manifest:
+          manifest:           # other keys and labels of the Secret stay
             apiVersion: v1
             kind: Secret
             metadata: {name: etcd-client, namespace: monitoring}

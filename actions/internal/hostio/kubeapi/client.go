@@ -120,6 +120,13 @@ func IsNotFound(err error) bool {
 	return errors.As(err, &exit) && strings.Contains(exit.Stderr, "(NotFound)")
 }
 
+// IsOutdated reports whether the API server has refused a change because somebody else has changed or created the
+// object since it was read.
+func IsOutdated(err error) bool {
+	var exit *engine.ExitError
+	return errors.As(err, &exit) && (strings.Contains(exit.Stderr, "(Conflict)") || strings.Contains(exit.Stderr, "(AlreadyExists)"))
+}
+
 // IsUnreachable reports whether a request of a [Client] has failed because no API server has answered.
 // It looks for kubectl's words in the whole error, because a shortened one has no [engine.ExitError].
 func IsUnreachable(err error) bool {

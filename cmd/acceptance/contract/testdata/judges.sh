@@ -33,19 +33,15 @@ lasts() { x509 "$1" -checkend $((($2 - 1) * 86400)) && ! x509 "$1" -checkend $((
 # requested LINE looks for the first line of the last request, or for one of its headers.
 requested() { grep -qxF "$1" ../request; }
 
-# fake_kubectl installs a kubectl whose cluster is the file ../object.
-fake_kubectl() {
-	cat >usr/bin/kubectl <<-END
+# logged_kubectl makes kubectl add its arguments to ../kubectl-arguments. The sandbox keeps ConfigMaps and Secrets in ../objects.
+logged_kubectl() {
+	mkdir -p usr/local/bin
+	cat >usr/local/bin/kubectl <<-END
 		#!/bin/sh
-		cd "$PWD/.."
-		printf '%s\n' "\$*" >kubectl-arguments
-		case " \$* " in
-		*" diff "*) cmp -s - object || exit 1 ;;
-		*" apply "*) cat >object ;;
-		*" delete "*) rm object ;;
-		*" get "*) [ ! -e object ] || cat object ;;
-		esac
+		printf '%s\n' "\$*" >>"$PWD/../kubectl-arguments"
+		exec "$PWD/usr/bin/kubectl" "\$@"
 	END
+	chmod 755 usr/local/bin/kubectl
 }
 
 # started UNIT tells the sandbox that a unit was started just now, and so has read all files.

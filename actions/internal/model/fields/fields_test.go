@@ -1,0 +1,172 @@
+package fields
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"gopkg.in/yaml.v3"
+)
+
+func parse(t *testing.T, text string) Object {
+	t.Helper()
+	var object Object
+	require.NoError(t, yaml.Unmarshal([]byte(text), &object))
+	return object
+}
+
+func names(paths []Path) string { return fmt.Sprint(paths) }
+
+// managedBy returns the metadata of an object in which a manager has some fields.
+func managedBy(manager, set string) string {
+	return "metadata: {managedFields: [{manager: " + manager + ", fieldsV1: " + set + "}]}"
+}
+
+func TestUndo(t *testing.T) {
+	for name, c := range map[string]struct{ before, after, now, want, conflicts string }{
+		"other fields stay": {
+			"{data: {a: 1, b: 1}}", "{data: {a: 2, b: 1}}", "{data: {a: 2, b: 3, c: 1}}", "{data: {a: 1, b: 3, c: 1}}", "[]",
+		},
+		"the same field":      {"{data: {a: 1}}", "{data: {a: 2}}", "{data: {a: 3}}", "{data: {a: 1}}", "[data.a]"},
+		"a removed field":     {"{data: {a: 1}}", "{data: {a: 2}}", "{}", "{data: {a: 1}}", "[data.a]"},
+		"already undone":      {"{a: 1, b: 1}", "{a: 2, b: 2}", "{a: 1, b: 2}", "{a: 1, b: 1}", "[]"},
+		"a new mapping":       {"{x: 1}", "{x: 1, labels: {a: 1}}", "{x: 2, labels: {a: 1}}", "{x: 2}", "[]"},
+		"a shared mapping":    {"{}", "{labels: {a: 1}}", "{labels: {a: 1, b: 1}}", "{labels: {b: 1}}", "[]"},
+		"an update of status": {"{a: 1, status: {n: 1}}", "{a: 2, status: {n: 1}}", "{a: 2, status: {n: 2}}", "{a: 1, status: {n: 2}}", "[]"},
+		"the server's fields": {
+			"{a: 1, metadata: {generation: 1}}", "{a: 2, metadata: {generation: 2}}", "{a: 2, metadata: {generation: 3}}", "{a: 1, metadata: {}}", "[]",
+		},
+		"a later release": {
+			"{containers: [{name: app, image: one}]}",
+			"{containers: [{name: app, image: one, env: [{name: A}]}]}",
+			"{containers: [{name: new}, {name: app, image: two, env: [{name: A}, {name: B}]}]}",
+			"{containers: [{name: new}, {name: app, image: two, env: [{name: B}]}]}", "[]",
+		},
+		"a changed new container": {
+			"{containers: [{name: a}]}", "{containers: [{name: a}, {name: b}]}", "{containers: [{name: a}, {name: b, image: x}]}",
+			"{containers: [{name: a}]}", "[containers[b]]",
+		},
+		"a removed item gets its place back": {
+			"{l: [{name: a}, {name: b}, {name: c}]}", "{l: [{name: a}, {name: c}]}", "{l: [{name: a}, {name: c}, {name: d}]}",
+			"{l: [{name: a}, {name: b}, {name: c}, {name: d}]}", "[]",
+		},
+		"one port for two protocols": {
+			"{ports: [{port: 53, protocol: TCP, to: 1}, {port: 53, protocol: UDP, to: 1}]}",
+			"{ports: [{port: 53, protocol: TCP, to: 2}, {port: 53, protocol: UDP, to: 1}]}",
+			"{ports: [{port: 53, protocol: TCP, to: 2}, {port: 53, protocol: UDP, to: 3}]}",
+			"{ports: [{port: 53, protocol: TCP, to: 1}, {port: 53, protocol: UDP, to: 3}]}", "[]",
+		},
+		"arguments are one field": {"{args: [a]}", "{args: [a, b]}", "{args: [a, b, c]}", "{args: [a]}", "[args]"},
+		"finalizers are a set":    {"{finalizers: [a]}", "{finalizers: [a, b]}", "{finalizers: [a, b, c]}", "{finalizers: [a, c]}", "[]"},
+		"deleted by somebody":     {"{a: 1}", "{a: 2}", "", "{a: 1}", "[]"},
+
+		"created":                {"", "{a: 1}", "{a: 1, status: {n: 1}}", "", "[]"},
+		"created and extended":   {"", "{a: 1}", "{a: 1, b: 1}", "", "[b]"},
+		"created and deleted":    {"", "{a: 1}", "", "", "[]"},
+		"extended by a person":   {"", "{a: 1}", "{a: 1, b: 1, " + managedBy("kubectl", "{'f:b': {}}") + "}", "", "[b]"},
+		"deleted":                {"{a: 1}", "", "", "{a: 1}", "[]"},
+		"deleted and made anew":  {"{a: 1}", "", "{a: 2}", "{a: 1}", "[a]"},
+		"deleted and made alike": {"{a: 1}", "", "{a: 1}", "{a: 1}", "[]"},
+		"completed by the control plane": {
+			"", "{a: 1}", "{a: 1, revision: 1, node: m1, " + managedBy("kube-controller-manager", "{'f:revision': {}}") + "}", "", "[]",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before, after, now := parse(t, c.before), parse(t, c.after), parse(t, c.now)
+			if Get(now, "metadata", "managedFields") != nil {
+				after["metadata"] = Object{}
+			}
+			restored, conflicts := Undo(before, after, now)
+			require.Equal(t, parse(t, c.want), restored)
+			require.Equal(t, c.conflicts, names(conflicts))
+		})
+	}
+	_, conflicts := Undo(Object{"a": 1}, Object{"a": 2}, nil)
+	require.Equal(t, []Path{{}}, conflicts, "the deletion of the whole object is a conflict")
+}
+
+// TestUndoKeepsOtherKeys lets the run and somebody else change random keys, but never the same one.
+func TestUndoKeepsOtherKeys(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	values := []any{nil, "a", "b"}
+	for range 500 {
+		before, after, now, want := Object{"kind": "x"}, Object{"kind": "x"}, Object{"kind": "x"}, Object{"kind": "x"}
+		for key := range 6 {
+			path := Path{fmt.Sprint("part", key%2), fmt.Sprint("key", key)}
+			old, changed := values[random.IntN(3)], values[random.IntN(3)]
+			before, now = With(before, path, old), With(now, path, changed)
+			if isByRun := random.IntN(2) == 0; isByRun {
+				after, want = With(after, path, changed), With(want, path, old)
+			} else {
+				after, want = With(after, path, old), With(want, path, changed)
+			}
+		}
+		restored, conflicts := Undo(before, after, now)
+		require.Empty(t, conflicts)
+		for _, d := range Differences(want, restored) {
+			require.Empty(t, d.Old, d.Path) // An empty mapping is as good as none.
+			require.Empty(t, d.New, d.Path)
+		}
+	}
+}
+
+func TestMergePatch(t *testing.T) {
+	old := parse(t, "{same: 1, gone: 1, inner: {same: 1, gone: 1, n: 1}, list: [1]}")
+	changed := parse(t, "{same: 1, new: {}, inner: {same: 1, n: 2}, list: [1, 2]}")
+	require.Equal(t, parse(t, "{gone: null, new: {}, inner: {gone: null, n: 2}, list: [1, 2]}"), MergePatch(old, changed))
+}
+
+func TestDifferences(t *testing.T) {
+	require.Len(t, Differences(parse(t, "{}"), parse(t, "{emptyDir: {}}")), 1)
+	require.Len(t, Differences(parse(t, "{env: [{name: a}, {name: b}]}"), parse(t, "{env: [{name: b}, {name: a}]}")), 1)
+	old := parse(t, "{selector: {a: 1, b: 1}, args: [a, b], command: [a], subjects: [{name: a}], ports: [{port: 1}]}")
+	changed := parse(t, "{selector: {a: 2}, args: [a], command: [b], subjects: [{name: b}], ports: [{port: 2}]}")
+	require.Equal(t, "[args ports[] selector.b subjects[a]]", names(Removed(old, changed)))
+}
+
+func TestReconstruct(t *testing.T) {
+	for name, c := range map[string]struct{ before, now, applied, manifest, want, conflicts string }{
+		"a later release stays": {
+			"{c: [{name: a, image: one}]}", "{c: [{name: a, image: two}], note: x}", "{c: [{name: a, image: two}], note: x}", "{note: x}",
+			"{c: [{name: a, image: two}]}", "[]",
+		},
+		"a lost key comes back": {
+			"{data: {a: old, lost: x}}", "{data: {a: new, later: x}}", "{data: {a: new, later: x}}", "{stringData: {a: text}}",
+			"{data: {a: old, lost: x, later: x}}", "[]",
+		},
+		"a changed field": {"{a: old}", "{a: theirs}", "{a: new}", "{a: new}", "{a: old}", "[a]"},
+		"defaults go with their container": {
+			"{c: [{name: a}]}", "{c: [{name: a}, {name: b, policy: x}]}", "{c: [{name: a}, {name: b, policy: x}]}", "{c: [{name: b}]}",
+			"{c: [{name: a}]}", "[]",
+		},
+		"other people's labels stay": {
+			"{a: 1}", "{a: 1, labels: {x: 1, y: 1}}", "{a: 1, labels: {x: 1, y: 1}}", "{labels: {x: 1}}", "{a: 1, labels: {y: 1}}", "[]",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before, now := parse(t, c.before), parse(t, c.now)
+			restored, conflicts := Undo(before, Reconstruct(before, now, parse(t, c.applied), parse(t, c.manifest), nil), now)
+			require.Equal(t, parse(t, c.want), restored)
+			require.Equal(t, c.conflicts, names(conflicts))
+		})
+	}
+}
+
+func TestReconstructKeysFromFiles(t *testing.T) {
+	for manager, want := range map[string]string{Manager: "[]", "kubectl": "[data.key]"} {
+		before := parse(t, "{data: {key: old}, metadata: {}}")
+		now := parse(t, "{data: {key: new}, "+managedBy(manager, "{'f:data': {'f:key': {}}}")+"}")
+		restored, conflicts := Undo(before, Reconstruct(before, now, now, Object{}, []string{"key"}), now)
+		require.Equal(t, before, restored)
+		require.Equal(t, want, names(conflicts), manager)
+	}
+}
+
+func TestWithoutAllocations(t *testing.T) {
+	now := parse(t, "{spec: {clusterIP: a, ports: [{port: 1, nodePort: 30001}]}}")
+	manifest := parse(t, "{spec: {ports: [{port: 2, nodePort: 30002}, {port: 3}]}}")
+	const kept = "clusterIP: a, ports: [{port: 1, nodePort: 30001}, {port: 2, nodePort: 30002}, "
+	applied := parse(t, "{spec: {healthCheckNodePort: 2, "+kept+"{port: 3, nodePort: 1}]}}")
+	require.Equal(t, parse(t, "{spec: {"+kept+"{port: 3}]}}"), WithoutAllocations(applied, now, manifest))
+}

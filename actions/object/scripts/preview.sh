@@ -1,0 +1,32 @@
+#!/bin/sh
+# Prints an object, a manifest from standard input, and what that would make of the object, all with placeholders.
+# Unless DIRECTORY is empty, it also saves them there, as they are.
+#
+#	preview.sh PLACEHOLDERS.AWK DIRECTORY IDENTITY COUNT [KEY FILE]... KUBECTL...
+#
+# With files, the manifest is a Secret without data and without its last brace. Their content is
+# added here, so that it never reaches the controller.
+. ./placeholders.sh
+program=$1 directory=$2 identity=$3 count=$4 data=
+shift 4
+while [ "$count" -gt 0 ]; do
+	content=$(base64 <"$2") || exit 3
+	data=$data,\"$1\":\"$(printf %s "$content" | tr -d '\n')\"
+	shift 2
+	count=$((count - 1))
+done
+manifest=$(cat)
+if [ -n "$data" ]; then manifest=$manifest,\"data\":\{${data#,}\}\}; fi
+
+before=$(printf %s "$identity" | "$@" get --ignore-not-found -o json -f -) || exit
+# An apply removes the fields that its manager owns and the manifest lacks. This manager never owns any.
+after=$(printf %s "$manifest" |
+	"$@" apply --server-side --force-conflicts --field-manager=certbook-dry-run --dry-run=server -o json -f -) || exit
+if [ -n "$directory" ]; then
+	umask 077
+	mkdir -p -- "$directory" || exit
+	printf %s "$before" >"$directory/before.json" || exit
+	printf %s "$after" >"$directory/after.json" || exit
+	printf %s "$manifest" >"$directory/manifest.json" || exit
+fi
+printf '%s\n' "${before:-null}" "$manifest" "$after" | placeholders "$program" hide

@@ -1,0 +1,207 @@
+//go:build full
+
+package services
+
+import (
+	"encoding/base64"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"certbook/lab/kubeadm"
+
+	"github.com/stretchr/testify/require"
+)
+
+// objectSite has the hosts e1, e2 and e3, whose kubectl and API server are real.
+type objectSite struct {
+	site
+	api   kubeadm.API
+	admin string // It is the path of the kubeconfig.
+}
+
+// TestObjects runs kube-object with the oldest kubectl that it supports, and with one that takes over applied fields.
+func TestObjects(t *testing.T) {
+	for _, version := range []string{"1.18.8", kubeadm.Usual} {
+		t.Run(version, func(t *testing.T) {
+			tree := kubeadm.Layout(t, kubeadm.Options{Version: kubeadm.Usual, ECDSA: true, Endpoint: "-"})
+			api := tree.StartAPI(t, version)
+			for name, test := range map[string]func(objectSite){
+				"applied Secret":  appliedSecret,
+				"several hosts":   severalHosts,
+				"later release":   laterRelease,
+				"new objects":     newObjects,
+				"deleted objects": deletedObjects,
+				"Service":         serviceGetsNodePort,
+				"custom resource": customResource,
+			} {
+				t.Run(name, func(t *testing.T) { test(newObjectSite(t, api, tree.CertFile("super-admin.conf"))) })
+			}
+		})
+	}
+}
+
+func newObjectSite(t *testing.T, api kubeadm.API, admin string) objectSite {
+	s := objectSite{site: newSite(t), api: api, admin: admin}
+	hosts := []string{"e1", "e2", "e3"}
+	s.inventory(hosts, "")
+	for _, host := range hosts {
+		s.put(host+"/usr/local/bin/kubectl", fmt.Sprintf("#!/bin/sh\necho \"$*\" >>%s/arguments\nexec %s \"$@\"\n", s.dir, api.Kubectl))
+		s.put(host+"/pki/key", "key of "+host)
+		s.sh("mkdir -p %[1]s/etc/kubernetes; cp %[2]s %[1]s/etc/kubernetes/admin.conf", host, admin)
+	}
+	return s
+}
+
+// kubectl acts as somebody else.
+func (s objectSite) kubectl(args string) string {
+	s.t.Helper()
+	return s.sh("HOME=%s NO_PROXY='*' %s --kubeconfig %s %s", s.dir, s.api.Kubectl, s.admin, args)
+}
+
+func (s objectSite) apply(manifest string) {
+	s.t.Helper()
+	s.put("manifest.yaml", "---\n"+manifest)
+	s.kubectl("apply -f manifest.yaml")
+}
+
+func (s objectSite) get(object, template string) string {
+	s.t.Helper()
+	return s.kubectl("get " + object + " -o 'go-template=" + template + "'")
+}
+
+// data returns the keys and values of a Secret.
+func (s objectSite) data(name string) string {
+	s.t.Helper()
+	return strings.TrimSpace(s.get("secret "+name, `{{range $key, $value := .data}}{{$key}}={{base64decode $value}}; {{end}}`))
+}
+
+// book writes a playbook with a step of kube-object for each set of arguments.
+func (s objectSite) book(play string, arguments ...string) {
+	text := "version: 1\nname: mine\nplays:\n- name: mine\n  " + play + "\n  steps:\n"
+	for i, with := range arguments {
+		text += fmt.Sprintf("  - {id: step%d, action: kube-object, with: {%s}}\n", i, with)
+	}
+	s.put("mine.yaml", text)
+}
+
+const (
+	runBook     = "run mine.yaml --yes"
+	lastApplied = `{{index .metadata.annotations "kubectl.kubernetes.io/last-applied-configuration"}}`
+)
+
+func appliedSecret(s objectSite) {
+	const identity = "apiVersion: v1, kind: Secret, metadata: {name: applied"
+	s.apply("{" + identity + ", labels: {team: ops}}, type: kubernetes.io/tls, stringData: {tls.crt: old, tls.key: old, other: kept}}")
+	annotation := s.get("secret applied", lastApplied)
+	s.book("hosts: e1", "manifest: {"+identity+"}}, files: {tls.key: /pki/key}", "manifest: {"+identity+"}, stringData: {tls.crt: new}}")
+	run := runID(s.certbook(0, runBook))
+	require.Equal(s.t, "other=kept; tls.crt=new; tls.key=key of e1;", s.data("applied"))
+	require.Contains(s.t, s.certbook(0, runBook), "nothing to change")
+
+	s.kubectl(`patch secret applied -p '{"stringData": {"later": "kept", "tls.crt": "theirs"}}'`)
+	require.Contains(s.t, s.certbook(1, "rollback --yes "+run), "somebody has changed data.tls.crt of Secret applied")
+	require.Equal(s.t, "later=kept; other=kept; tls.crt=theirs; tls.key=key of e1;", s.data("applied"))
+	require.Contains(s.t, s.certbook(0, "rollback --yes --force "+run), "their version is in")
+	require.Equal(s.t, "later=kept; other=kept; tls.crt=old; tls.key=old;", s.data("applied"))
+	require.Equal(s.t, "ops "+annotation, s.get("secret applied", "{{.metadata.labels.team}} "+lastApplied))
+
+	for _, value := range []string{"key of e1", "theirs"} {
+		code, found := s.try(fmt.Sprintf("grep -r -e '%s' -e '%s' arguments runs", value, base64.StdEncoding.EncodeToString([]byte(value))))
+		require.Equal(s.t, 1, code, found)
+	}
+}
+
+func severalHosts(s objectSite) {
+	s.kubectl("create secret generic shared --from-literal last=old")
+	const with = `manifest: {apiVersion: v1, kind: Secret, metadata: {name: shared}}, files: {last: /pki/key, "${host.name}": /pki/key}`
+	s.book("hosts: all\n  serial: all", with)
+	run := runID(s.certbook(0, runBook))
+	require.Contains(s.t, s.data("shared"), "e1=key of e1; e2=key of e2; e3=key of e3; last=key of e")
+	s.certbook(0, "rollback --yes "+run)
+	require.Equal(s.t, "last=old;", s.data("shared"))
+
+	s.put("mine.yaml", s.text("mine.yaml")+"  - {id: fail, action: assert, with: {that: false}}\n")
+	require.Contains(s.t, s.certbook(1, runBook), "All changes were rolled back")
+	require.Equal(s.t, "last=old;", s.data("shared"))
+}
+
+// deployment returns the manifest of a Deployment whose pods have this spec.
+func deployment(name, pod string) string {
+	return fmt.Sprintf("{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s}, "+
+		"spec: {selector: {matchLabels: {app: %[1]s}}, template: {metadata: {labels: {app: %[1]s}}, spec: {%s}}}}", name, pod)
+}
+
+func laterRelease(s objectSite) {
+	s.apply(deployment("web", "nodeSelector: {zone: a}, containers: [{name: app, image: 'app:1'}, {name: proxy, image: proxy}]"))
+	const state = "{{with .spec.template.spec}}{{.nodeSelector}}{{range .containers}} {{.image}}{{range .env}},{{.name}}{{end}}{{end}}{{end}}"
+	s.book("hosts: e1", "manifest: "+deployment("web", "nodeSelector: {disk: ssd}, containers: [{name: app, env: [{name: OURS, value: x}]}]"))
+	require.Contains(s.t, s.certbook(0, "plan mine.yaml"), "Deployment web loses spec.template.spec.nodeSelector.zone")
+	run := runID(s.certbook(0, runBook))
+	require.Equal(s.t, "map[disk:ssd] app:1,OURS proxy", s.get("deployment web", state))
+
+	s.kubectl("set image deployment/web app=app:2")
+	s.kubectl("set env deployment/web -c app THEIRS=x")
+	require.NoError(s.t, s.api.Send("PATCH", "/apis/apps/v1/namespaces/default/deployments/web/status", `{"status": {"replicas": 1}}`))
+	s.certbook(0, "rollback --yes "+run)
+	require.Equal(s.t, "map[zone:a] app:2,THEIRS proxy", s.get("deployment web", state))
+}
+
+func newObjects(s objectSite) {
+	s.api.StartControllers(s.t, "deployment")
+	s.book("hosts: e1", "manifest: {apiVersion: v1, kind: Namespace, metadata: {name: new}}",
+		"manifest: "+deployment("new", "containers: [{name: app, image: app}]"))
+	run := runID(s.certbook(0, runBook))
+	for deadline := time.Now().Add(2 * time.Minute); !strings.Contains(s.get("deployment new", "{{.metadata.annotations}}"), "revision"); {
+		require.True(s.t, time.Now().Before(deadline), "the controller does not see the Deployment")
+		time.Sleep(time.Second)
+	}
+	require.Contains(s.t, s.certbook(0, "rollback --yes "+run), "the new Namespace new stays")
+	require.Empty(s.t, s.kubectl("get deployment new --ignore-not-found"))
+	require.Equal(s.t, "Active", s.get("namespace new", "{{.status.phase}}"))
+}
+
+func deletedObjects(s objectSite) {
+	const account = "{apiVersion: v1, kind: ServiceAccount, metadata: {name: ci}}"
+	s.apply(account)
+	s.kubectl("label serviceaccount ci later=kept")
+	before := s.get("serviceaccount ci", "{{.metadata.labels}}"+lastApplied)
+	s.book("hosts: e1", "verb: delete, manifest: "+account)
+	const warning = "deleting ServiceAccount ci revokes its tokens for good"
+	require.Contains(s.t, s.certbook(0, "plan mine.yaml"), warning)
+	out := s.certbook(0, runBook)
+	require.Contains(s.t, out, warning)
+	require.Empty(s.t, s.kubectl("get serviceaccount ci --ignore-not-found"))
+	require.Contains(s.t, s.certbook(0, "rollback --yes "+runID(out)), "its old tokens stay revoked")
+	require.Equal(s.t, before, s.get("serviceaccount ci", "{{.metadata.labels}}"+lastApplied))
+}
+
+// serviceGetsNodePort needs a port that only a real request can allocate.
+func serviceGetsNodePort(s objectSite) {
+	const service = "{apiVersion: v1, kind: Service, metadata: {name: dns}, spec: {%s}}"
+	s.apply(fmt.Sprintf(service, "ports: [{name: tcp, port: 53, protocol: TCP}, {name: udp, port: 53, protocol: UDP}]"))
+	const state = "{{.spec.type}}{{range .spec.ports}} {{.nodePort}}{{end}}"
+	before := s.get("service dns", state)
+	s.book("hosts: e1", "manifest: "+fmt.Sprintf(service, "type: NodePort"))
+	run := runID(s.certbook(0, runBook))
+	require.Regexp(s.t, `^NodePort 3\d{4} 3\d{4}$`, s.get("service dns", state))
+	s.certbook(0, "rollback --yes "+run)
+	require.Equal(s.t, before, s.get("service dns", state))
+}
+
+func customResource(s objectSite) {
+	s.apply(`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: geese.example.org},
+spec: {group: example.org, scope: Cluster, names: {kind: Goose, plural: geese}, versions: [{name: v1, served: true, storage: true,
+schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, additionalProperties: {type: integer}}}}}}]}}`)
+	s.kubectl("wait --for=condition=established --timeout=1m crd/geese.example.org")
+	s.sh("rm -rf .kube") // kubectl has cached the kinds.
+	const goose = "{apiVersion: example.org/v1, kind: Goose, metadata: {name: one}, spec: {%s}}"
+	s.apply(fmt.Sprintf(goose, "age: 1, large: 9007199254740993"))
+	s.book("hosts: e1", "manifest: "+fmt.Sprintf(goose, "age: 2"))
+	before := s.get("goose one", "{{.spec}}")
+	run := runID(s.certbook(0, runBook))
+	require.Equal(s.t, strings.Replace(before, "age:1", "age:2", 1), s.get("goose one", "{{.spec}}"))
+	s.certbook(0, "rollback --yes "+run)
+	require.Equal(s.t, before, s.get("goose one", "{{.spec}}"))
+}
