@@ -123,7 +123,7 @@ func severalHosts(s objectSite) {
 	require.Equal(s.t, "last=old;", s.data("shared"))
 
 	s.put("mine.yaml", s.text("mine.yaml")+"  - {id: fail, action: assert, with: {that: false}}\n")
-	require.Contains(s.t, s.certbook(1, runBook), "All changes were rolled back")
+	require.Contains(s.t, s.certbook(1, runBook), "all changes were rolled back")
 	require.Equal(s.t, "last=old;", s.data("shared"))
 }
 
