@@ -29,7 +29,7 @@ func (a *KubeObject) Apply(ctx context.Context, h engine.Host) error {
 	}
 	a.hasRecord = true
 	a.hasSent = a.hasSent || len(r.numbers) > 0
-	if a.Verb == "delete" {
+	if a.deletes() {
 		return a.deleteObject(ctx, h, c, r.next())
 	}
 	ctx, cancel := context.WithTimeout(ctx, applyWithin)

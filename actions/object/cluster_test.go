@@ -48,7 +48,7 @@ func asKubectl(dir string, args []string) error {
 	if err := errors.Join(manifestErr, patchErr); err != nil {
 		return err
 	}
-	request := objectstore.Request{Verb: args[3], Manifest: manifest, Patch: patch, OnlyName: slices.Contains(args, "name")}
+	request := objectstore.Request{Command: args[3], Manifest: manifest, Patch: patch, OnlyName: slices.Contains(args, "name")}
 	return objectstore.Do(dir, request, os.Stdout)
 }
 
@@ -109,7 +109,7 @@ const (
 func (c *cluster) write(t *testing.T, verb, texts string) {
 	t.Helper()
 	manifest := []byte("{" + secretIdentity + `, "stringData": ` + texts + "}")
-	require.NoError(t, objectstore.Do(c.dir, objectstore.Request{Verb: verb, Manifest: manifest, Patch: manifest}, io.Discard))
+	require.NoError(t, objectstore.Do(c.dir, objectstore.Request{Command: verb, Manifest: manifest, Patch: manifest}, io.Discard))
 }
 
 // data returns the data of that Secret, or nil if there is none.

@@ -29,7 +29,7 @@ func (a *KubeObject) undoEarlier(ctx context.Context, h engine.Host, c client, r
 	var after fields.Object
 	var gone []fields.Path
 	switch {
-	case a.Verb == "delete":
+	case a.deletes():
 	case list[1] == nil: // It no longer matters what the step has written, and a dry run might fail.
 		after = list[0]
 	default:

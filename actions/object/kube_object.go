@@ -161,6 +161,8 @@ func (a *KubeObject) checkNoKeyTwice() error {
 	return nil
 }
 
+func (a *KubeObject) deletes() bool { return a.Verb == "delete" }
+
 // text returns the manifest as JSON.
 func (a *KubeObject) text() ([]byte, error) {
 	plain := map[string]any{}

@@ -22,7 +22,7 @@ var ErrNotEmulated = errors.New("only ConfigMaps and Secrets in JSON are emulate
 
 // Request is a command of kubectl.
 type Request struct {
-	Verb     string // It is get, apply, create, patch or delete. apply is a server-side apply as a dry run.
+	Command  string // It is get, apply, create, patch or delete. apply is a server-side apply as a dry run.
 	Manifest []byte // It is the content of the file that -f names.
 	Patch    []byte // It is a JSON merge patch.
 	OnlyName bool   // It stands for -o name. Otherwise the object is printed as JSON.
@@ -55,14 +55,14 @@ func Do(dir string, r Request, out io.Writer) error {
 	if err != nil || result == nil {
 		return err
 	}
-	if r.Verb == "get" { // kubectl does not know how many objects its standard input has.
+	if r.Command == "get" { // kubectl does not know how many objects its standard input has.
 		result = object{"apiVersion": "v1", "kind": "List", "items": []any{result}, "metadata": object{"resourceVersion": ""}}
 	}
 	text, err := json.MarshalIndent(result, "", "    ")
 	if err != nil {
 		return err
 	}
-	switch r.Verb {
+	switch r.Command {
 	case "delete":
 		return store.Remove(file)
 	case "create", "patch":
@@ -111,7 +111,7 @@ func load(store *os.Root, file string) (stored object, err error) {
 
 // answer returns the object that a request results in.
 func answer(r Request, stored, sent object) (object, error) {
-	switch r.Verb {
+	switch r.Command {
 	case "apply":
 		return merge(stored, withoutStringData(sent)), nil
 	case "create":

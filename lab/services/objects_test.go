@@ -134,18 +134,18 @@ func deployment(name, pod string) string {
 }
 
 func laterRelease(s objectSite) {
-	s.apply(deployment("web", "nodeSelector: {zone: a}, containers: [{name: app, image: 'app:1'}, {name: proxy, image: proxy}]"))
-	const state = "{{with .spec.template.spec}}{{.nodeSelector}}{{range .containers}} {{.image}}{{range .env}},{{.name}}{{end}}{{end}}{{end}}"
-	s.book("hosts: e1", "manifest: "+deployment("web", "nodeSelector: {disk: ssd}, containers: [{name: app, env: [{name: OURS, value: x}]}]"))
-	require.Contains(s.t, s.certbook(0, "plan mine.yaml"), "Deployment web loses spec.template.spec.nodeSelector.zone")
+	s.apply(deployment("web", "containers: [{name: app, image: 'app:1', args: [a, b]}, {name: proxy, image: proxy}]"))
+	const state = "{{with .spec.template.spec}}{{(index .containers 0).args}}{{range .containers}} {{.image}}{{range .env}},{{.name}}{{end}}{{end}}{{end}}"
+	s.book("hosts: e1", "manifest: "+deployment("web", "containers: [{name: app, args: [a], env: [{name: OURS, value: x}]}]"))
+	require.Contains(s.t, s.certbook(0, "plan mine.yaml"), "Deployment web loses spec.template.spec.containers[app].args")
 	run := runID(s.certbook(0, runBook))
-	require.Equal(s.t, "map[disk:ssd] app:1,OURS proxy", s.get("deployment web", state))
+	require.Equal(s.t, "[a] app:1,OURS proxy", s.get("deployment web", state))
 
 	s.kubectl("set image deployment/web app=app:2")
 	s.kubectl("set env deployment/web -c app THEIRS=x")
 	require.NoError(s.t, s.api.Send("PATCH", "/apis/apps/v1/namespaces/default/deployments/web/status", `{"status": {"replicas": 1}}`))
 	s.certbook(0, "rollback --yes "+run)
-	require.Equal(s.t, "map[zone:a] app:2,THEIRS proxy", s.get("deployment web", state))
+	require.Equal(s.t, "[a b] app:2,THEIRS proxy", s.get("deployment web", state))
 }
 
 func newObjects(s objectSite) {

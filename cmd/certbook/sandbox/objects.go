@@ -33,7 +33,7 @@ func objectRequest(required ...string) func(call) error {
 		if err := askAPIServer(c, "/version"); err != nil {
 			return err
 		}
-		request := objectstore.Request{Verb: c.operands[0], OnlyName: c.flag("output") == "name"}
+		request := objectstore.Request{Command: c.operands[0], OnlyName: c.flag("output") == "name"}
 		var err error
 		if request.Manifest, err = c.readInput("filename"); err != nil {
 			return err
