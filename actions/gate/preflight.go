@@ -77,7 +77,8 @@ func PreflightSpec(now func() time.Time) engine.Spec {
 		Doc: `Checks that commands run as root; that kubeadm is installed, can renew certificates
 and matches the cluster's version; that no other kubeadm is running; that there is
 enough free space in paths, and 2 MiB in /run, where the new files are staged;
-that swap does not prevent a running kubelet from restarting;
+that backup_root has 100 free inodes, if the playbook makes backups; that swap
+does not prevent a running kubelet from restarting;
 that the host's clock agrees with the controller's; that every private key
 (including CA keys) matches its certificate, or can be renewed with it; and that the
 manifests directory has only one manifest for each component.
@@ -165,11 +166,12 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	problem := func(err error) { problems = append(problems, err) }
 
 	hasOnlyEtcdUnit := isEtcdUnitHost(layout)
-	for _, f := range a.obstacles(layout, s.facts) {
+	for _, f := range append(a.obstacles(layout, s.facts), a.lackOfBackupInodes(backupRoot(p), s.facts)...) {
 		// Swap only matters if the run restarts the kubelet, and the step that does so refuses it then.
 		isHarmlessSwap := isSwap(f) && (inrun.Of(p).ChecksStartOf("kubelet") || startup.KubeletIsDown(ctx, p, layout))
 		isUnusedScratch := f.Subject == scratchParent && (layout.Worker || staysUnchanged(ctx, p))
-		if isHarmlessSwap || isUnusedScratch {
+		isUnusedBackupRoot := f.Subject != "" && f.Subject == backupRoot(p) && staysUnchanged(ctx, p)
+		if isHarmlessSwap || isUnusedScratch || isUnusedBackupRoot {
 			res.Warnings = append(res.Warnings, f.What+"; "+f.Cure)
 			continue
 		}
@@ -239,7 +241,11 @@ func inOneLine(errs []error) error {
 
 // machine reads the user, the free space, and what else changes certificates on the host.
 func (a *Preflight) machine(ctx context.Context, p engine.Probe) (engine.Output, error) {
-	args := []string{p.Path("/"), p.Path(kube.ConfigDir)}
+	backups := ""
+	if dir := backupRoot(p); dir != "" {
+		backups = p.Path(dir)
+	}
+	args := []string{p.Path("/"), p.Path(kube.ConfigDir), backups}
 	for _, dir := range a.Paths {
 		args = append(args, p.Path(dir))
 	}

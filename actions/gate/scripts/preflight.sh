@@ -4,18 +4,19 @@
 #	uid NUMBER              user id
 #	free N MIB              free space in the file system of path number N, unless an earlier path is in it
 #	inodes N COUNT          the same for inodes
+#	backup-inodes COUNT     free inodes in the file system of BACKUPS, which may be empty
 #	kubeadm PID COMMAND     a kubeadm of root that uses this machine's CONF
 #	swap FILE               active swap
 #	address IP/BITS DEVICE  an address of this machine
 #	renews NAME<TAB>FILE    a timer or crontab that renews certificates, or runs a script that does
 #
-#	preflight.sh ROOT-DIRECTORY CONF PATH...
+#	preflight.sh ROOT-DIRECTORY CONF BACKUPS PATH...
 #
 # CONF is /etc/kubernetes: ignores a kubeadm in a container that has its own.
 # shellcheck disable=SC2086,SC3013 # lists are split at newlines (IFS); dash, bash and busybox have -ef
 root=${1%/}
-conf=$2
-shift 2
+conf=$2 backups=$3
+shift 3
 printf 'uid %s\n' "$(id -u)"
 i=-1 seen=
 for p; do
@@ -27,6 +28,15 @@ for p; do
 	df -Pm -- "$d" 2>/dev/null | awk -v i=$i 'NR == 2 && $2 + 0 > 0 {print "free", i, $4}'
 	df -Pi -- "$d" 2>/dev/null | awk -v i=$i 'NR == 2 && $2 + 0 > 0 {print "inodes", i, $4}'
 done
+
+# The first of these directories that exists counts. It may be on a file server that does not answer, which must not
+# block a run that needs no backup. btrfs and others count no inodes, and CephFS reports -1 free ones.
+set --
+while [ "$backups" != "${backups%/*}" ]; do
+	set -- "$@" "$backups/"
+	backups=${backups%/*}
+done
+[ $# = 0 ] || timeout -s KILL 5 stat -f -c '%c %d' -- "$@" / 2>/dev/null | awk 'NR == 1 && $1 > 0 && $2 >= 0 {print "backup-inodes", $2}'
 
 # Any user can run a process, or a setuid program, under any name.
 roots() {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"certbook/cmd/internal/clitest"
 
@@ -102,4 +103,21 @@ func TestPruneOnFullDisks(t *testing.T) {
 		require.Zero(t, code)
 		require.Contains(t, stdout, "prune")
 	}
+}
+
+// TestNoInodesForBackups: the second master could not take its backup, so the first one must not be changed either.
+func TestNoInodesForBackups(t *testing.T) {
+	s := clitest.NewSandbox(t, 24*time.Hour, func(string) {})
+	backups := filepath.Join(s.Dir, "m2/var/backups")
+	require.NoError(t, os.MkdirAll(backups, 0o700))
+	clitest.MountTmpfs(t, backups, "size=500m,nr_inodes=12")
+	before := s.KubernetesFiles()
+	require.Regexp(t, `/var/backups/certbook has only 11\s+inodes\s+free`, s.Ends(1, "run", "--yes"))
+	require.Equal(t, before, s.KubernetesFiles())
+
+	clitest.MountTmpfs(t, backups, "size=500m,nr_inodes=0") // Like btrfs, it counts no inodes.
+	s.Ends(0, "run", "--yes")
+
+	clitest.MountTmpfs(t, backups, "size=500m,nr_inodes=12")
+	s.Ends(0, "run", "--yes") // Nothing is due, so no backup is needed.
 }
