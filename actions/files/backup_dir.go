@@ -201,33 +201,20 @@ func exist(ctx context.Context, p engine.Probe, dirs ...string) ([]bool, error) 
 	return exists, nil
 }
 
-// findArgs returns arguments for find that select the entries to copy.
-func (a *BackupDir) findArgs() []string {
-	var words []string
-	for _, name := range a.LeaveOut {
-		if !strings.HasPrefix(name, everywhere) {
-			words = append(words, "!", "-name", name)
-		}
-	}
-	return words
-}
-
 // everywhere is the prefix of names that are excluded from all directories.
 const everywhere = record.Everywhere
 
-// removeExcluded removes files from the copy that are excluded from all directories.
-func (a *BackupDir) removeExcluded(ctx context.Context, h engine.Host, backup string) error {
-	words := []string{h.Path(backup)}
-	for _, name := range a.LeaveOut {
-		if name, ok := strings.CutPrefix(name, everywhere); ok {
-			words = append(words, name)
+// findTests returns the tests with which find selects what some entries of leave_out name. Each begins with -o.
+func findTests(leaveOut []string) []string {
+	var words []string
+	for _, entry := range leaveOut {
+		if name, isEverywhere := strings.CutPrefix(entry, everywhere); isEverywhere {
+			words = append(words, "-o", "!", "-type", "d", "-name", name)
+		} else {
+			words = append(words, "-o", "-path", "./"+entry)
 		}
 	}
-	if len(words) == 1 {
-		return nil
-	}
-	_, err := h.Exec(ctx, engine.Script("remove excluded files from the copy", dropScript, words...))
-	return err
+	return words
 }
 
 // Apply implements engine.Applier.
@@ -240,11 +227,8 @@ func (a *BackupDir) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	temp := a.partial()
-	words := append([]string{h.Path(a.Src), h.Path(a.target()), h.Path(temp), h.Path(a.runDir())}, a.findArgs()...)
+	words := append([]string{h.Path(a.Src), h.Path(a.target()), h.Path(temp), h.Path(a.runDir())}, findTests(a.LeaveOut)...)
 	if _, err := h.Exec(ctx, engine.Script("copy "+a.Src+" to "+temp, copyScript, words...)); err != nil {
-		return err
-	}
-	if err := a.removeExcluded(ctx, h, temp); err != nil {
 		return err
 	}
 	if err := a.prove(ctx, h, temp); err != nil {
@@ -288,12 +272,13 @@ func (a *BackupDir) Rehearse(ctx context.Context, p engine.Probe) error {
 }
 
 func (a *BackupDir) checkSpace(ctx context.Context, h engine.Probe) error {
-	out, err := h.Query(ctx, engine.Script("measure the directory", spaceScript, append([]string{h.Path(a.Src), h.Path(a.Dest)}, a.findArgs()...)...))
+	out, err := h.Query(ctx, engine.Script("measure the directory", spaceScript, append([]string{h.Path(a.Src), h.Path(a.Dest)}, findTests(a.LeaveOut)...)...))
 	if err != nil {
 		return fmt.Errorf("free space: %w", err)
 	}
 	lines := strings.Fields(string(out.Stdout))
-	if len(lines) != 2 {
+	lacksInodes := len(lines) == 4
+	if len(lines) != 2 && !lacksInodes {
 		return fmt.Errorf("free space: unexpected output: %q", out.Stdout)
 	}
 	need, err1 := strconv.Atoi(lines[0])
@@ -304,6 +289,10 @@ func (a *BackupDir) checkSpace(ctx context.Context, h engine.Probe) error {
 	const reserve = 16 << 10 // KiB
 	if free < need+reserve {
 		full := display.Errorf("%s: only %d KiB free, but the copy of %s needs %d and a reserve of %d; free up space, or use leave_out to exclude large files that are not configuration", a.Dest, free, a.Src, need, reserve)
+		return refusal.Of(full, a.Dest)
+	}
+	if lacksInodes {
+		full := display.Errorf("%s: only %s inodes free, but the copy of %s needs %s; delete files there, or choose another directory", a.Dest, lines[3], a.Src, lines[2])
 		return refusal.Of(full, a.Dest)
 	}
 	return nil

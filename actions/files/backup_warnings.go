@@ -49,7 +49,9 @@ func (a *BackupDir) warnOfContent(ctx context.Context, p engine.Probe) (warnings
 	if len(mustMatch) == 0 && !slices.ContainsFunc(keysOfKubeadm, mayBeCopied) {
 		return nil, nil
 	}
-	out, err := p.Query(ctx, engine.Script("list the names in "+a.Src, namesScript, append([]string{p.Path(a.Src)}, a.findArgs()...)...))
+	isEverywhere := func(entry string) bool { return strings.HasPrefix(entry, everywhere) }
+	topLevel := slices.DeleteFunc(slices.Clone(a.LeaveOut), isEverywhere)
+	out, err := p.Query(ctx, engine.Script("list the names in "+a.Src, namesScript, append([]string{p.Path(a.Src)}, findTests(topLevel)...)...))
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,6 @@ var scripts embed.FS
 var (
 	copyScript  = script.Read(scripts, "copy.sh")
 	countScript = script.Read(scripts, "count.sh")
-	dropScript  = script.Read(scripts, "drop.sh")
 	existScript = script.Read(scripts, "exist.sh")
 	finalScript = script.Read(scripts, "finish.sh")
 	grownScript = script.Read(scripts, "grown.sh")

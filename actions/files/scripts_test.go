@@ -9,5 +9,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestBackupDirGrowingFile, TestBackupDirWithoutKeys, TestRestoreDir, TestCopyFileOptionalWrite, TestCopyLargeFile, TestCopyFileMakesDirectories)
+	hosttest.EachShell(t, TestBackupDirGrowingFile, TestBackupDirWithoutKeys, TestLeaveOutCopiesNothing, TestRestoreDir, TestCopyFileOptionalWrite, TestCopyLargeFile, TestCopyFileMakesDirectories)
 }

@@ -2,11 +2,11 @@
 # Prints all that leave_out could name in a directory, each followed by a NUL: the entries directly in
 # it, and **/NAME for the files that would be copied.
 #
-#	names.sh DIRECTORY ARGUMENT-OF-FIND...
+#	names.sh DIRECTORY [-o TEST-OF-FIND...]...
 #
-# The arguments of find select the entries to copy.
+# The tests select the entries that are left out.
 set -eu
 cd -- "$1"
 shift
 find . -mindepth 1 -maxdepth 1 -printf '%f\0'
-find . -mindepth 1 \( -path './*/*' -o -true "$@" -o -prune -false \) ! -type d -printf '**/%f\0' | sort -zu
+find . -mindepth 1 \( -false "$@" \) -prune -o ! -type d -printf '**/%f\0' | sort -zu
