@@ -188,6 +188,10 @@ type Command struct {
 	Mask    []string // arguments and parts of the output that must not be logged
 	Server  string   // the server that the command asks, as URL or host:port, if it is known: a plan does not wait for it twice
 
+	// Flush has the paths on the host that the command creates, changes or removes. If it succeeds, they are on disk
+	// when Exec returns, and so are the directories that it has made for them. The same goes for Stdout.
+	Flush []string
+
 	// Confined is set for a command from a document, whose paths are those of the host. A master of the sandbox
 	// runs it inside its root directory, where the kernel allows that.
 	Confined bool

@@ -27,7 +27,7 @@ func (s *stepRun) removeOldRuns(ctx context.Context) (removed, warnings []string
 			argv = append(argv, host.Path(dir))
 		}
 		err = s.despiteCuts(ctx, s.machine(), s.patience(s.machine()), func() error {
-			_, err := host.Exec(ctx, Command{Argv: argv})
+			_, err := host.Exec(ctx, Command{Argv: argv, Flush: dirs})
 			return err
 		})
 	}

@@ -22,6 +22,8 @@ need setfattr attr
 need setfacl acl
 need keyctl keyutils
 need chattr e2fsprogs
+need mkfs.ext4 e2fsprogs
+need losetup mount
 need iptables iptables
 need ip iproute2
 need gcc gcc

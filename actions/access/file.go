@@ -18,6 +18,7 @@ import (
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/internal/localfile"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -144,7 +145,7 @@ func (f file) save(text []byte, now time.Time) (old string, err error) {
 	if err != nil {
 		return "", f.unusable(err)
 	}
-	if err := os.MkdirAll(filepath.Dir(f.name), 0o700); err != nil {
+	if err := durable.MkdirAll(filepath.Dir(f.name), 0o700); err != nil {
 		return "", err
 	}
 	real, err := filepath.EvalSymlinks(f.name)
@@ -159,7 +160,7 @@ func (f file) save(text []byte, now time.Time) (old string, err error) {
 	} else if err != nil {
 		return "", err
 	}
-	defer func() { err = errors.Join(err, lock.Close(), os.Remove(lock.Name())) }()
+	defer func() { err = errors.Join(err, lock.Close(), durable.Remove(lock.Name())) }()
 	if present, err := contentOf(real); err != nil || !bytes.Equal(present, f.stored) {
 		return "", errors.Join(err, display.Errorf("%s has changed meanwhile; try again", f.name))
 	}

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/kube/input"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 )
 
 // Exchange is a directory on the controller for certificate requests: NAME.csr, and next to
@@ -43,7 +44,7 @@ func (e Exchange) Read(name, suffix string) ([]byte, error) {
 
 // Write puts a file into the directory, atomically.
 func (e Exchange) Write(name, suffix string, data []byte) error {
-	if err := os.MkdirAll(string(e), 0o755); err != nil {
+	if err := durable.MkdirAll(string(e), 0o755); err != nil {
 		return fmt.Errorf("on the controller: %w", err)
 	}
 	if err := system.Replace(e.File(name, suffix), data, 0o644); err != nil {

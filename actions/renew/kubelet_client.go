@@ -84,7 +84,7 @@ func (a *GenKubeconfig) rotatePair(ctx context.Context, h engine.Host, facts hos
 	pem := path.Join(path.Dir(link), "kubelet-client-"+facts.now.UTC().Format("2006-01-02-15-04-05")+".pem")
 	request.Kind = kube.KindPEM
 	request.Path, request.KeyPath = pem, pem
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(path.Dir(pem))}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(path.Dir(pem))}, Flush: []string{path.Dir(pem)}}); err != nil {
 		return err
 	}
 	if err := a.replace(ctx, h, request); err != nil {

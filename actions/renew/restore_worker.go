@@ -179,7 +179,7 @@ func findOwnMaster(ctx context.Context, p engine.Probe, found []kube.Found) (sou
 func (a *restoreWorker) Apply(ctx context.Context, h engine.Host) error {
 	a.files.Dir = a.workspace.Replaced()
 	if a.ca != nil {
-		if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(path.Dir(a.caFile))}}); err != nil {
+		if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(path.Dir(a.caFile))}, Flush: []string{path.Dir(a.caFile)}}); err != nil {
 			return err
 		}
 		if err := a.files.Write(ctx, h, a.caFile, a.ca, engine.FileOptions{Mode: 0o644}); err != nil {

@@ -171,10 +171,11 @@ func (a *PruneKept) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	argv := []string{"rm", "-rf", "--"}
-	for _, name := range slices.Concat(old.Dirs, revoked) {
+	removed := slices.Concat(old.Dirs, revoked)
+	for _, name := range removed {
 		argv = append(argv, h.Path(name))
 	}
-	_, err = h.Exec(ctx, engine.Command{Argv: argv})
+	_, err = h.Exec(ctx, engine.Command{Argv: argv, Flush: removed})
 	return err
 }
 

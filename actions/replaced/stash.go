@@ -70,7 +70,7 @@ func (s *Stash) Retire(ctx context.Context, h engine.Host, files ...string) erro
 	for _, f := range files {
 		remove = append(remove, h.Path(f))
 	}
-	_, err := h.Exec(ctx, engine.Command{Argv: remove})
+	_, err := h.Exec(ctx, engine.Command{Argv: remove, Flush: files})
 	return err
 }
 

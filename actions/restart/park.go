@@ -19,7 +19,7 @@ import (
 // has stopped, and moves it back, whatever happens in between.
 func (a *RestartContainer) moveManifest(ctx context.Context, h engine.Host, c node.Containers, m kube.Manifest) error {
 	parked := a.parkedPath(m.Path)
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "700", "--", h.Path(a.workspace.Parked())}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "700", "--", h.Path(a.workspace.Parked())}, Flush: []string{a.workspace.Parked()}}); err != nil {
 		return err
 	}
 	disarm, err := arm(ctx, h, parked, m.Path, a.grace(m.Component)+a.Wait.Std()+moveBackDelay)
@@ -27,12 +27,18 @@ func (a *RestartContainer) moveManifest(ctx context.Context, h engine.Host, c no
 		return fmt.Errorf("nothing was moved, because the host cannot be set up to move the manifest back by itself: %w", err)
 	}
 	defer disarm()
-	_, err = h.Exec(ctx, engine.Command{Argv: []string{"mv", "-T", "--", h.Path(m.Path), h.Path(parked)}})
+	err = move(ctx, h, m.Path, parked)
 	if err == nil {
 		err = a.awaitGone(ctx, h, c, m)
 	}
 	// After an error of the first move, the file may still have been moved.
 	return errors.Join(err, MoveBack(context.WithoutCancel(ctx), h, parked, m.Path))
+}
+
+// move gives a manifest another path, which may be on another file system.
+func move(ctx context.Context, h engine.Host, from, to string) error {
+	_, err := h.Exec(ctx, engine.Script("move the manifest to "+to, moveScript, h.Path(from), h.Path(to)))
+	return err
 }
 
 // moveBackDelay is the extra time that a host gives the controller before it moves a
@@ -61,7 +67,7 @@ func arm(ctx context.Context, h engine.Host, parked, home string, within time.Du
 func MoveBack(ctx context.Context, h engine.Host, parked, home string) error {
 	existing, err := h.ReadFiles(ctx, parked, home)
 	if err == nil && len(existing) == 1 && existing[0].Path == parked {
-		_, err = h.Exec(ctx, engine.Command{Argv: []string{"mv", "-T", "--", h.Path(parked), h.Path(home)}})
+		err = move(ctx, h, parked, home)
 	}
 	if err != nil {
 		return display.Errorf("the manifest may still be at %s; move it back to %s: %w", parked, home, err)

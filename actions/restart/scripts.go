@@ -13,6 +13,7 @@ var scripts embed.FS
 var (
 	armScript    = script.Read(scripts, "arm.sh")
 	disarmScript = script.Read(scripts, "disarm.sh")
+	moveScript   = script.Read(scripts, "move.sh")
 
 	dependentsScript = script.Read(scripts, "dependents.sh")
 	pathTimesScript  = script.Read(scripts, "path-times.sh")

@@ -63,7 +63,7 @@ func (a *RestartService) withStamp(ctx context.Context, h engine.Host, op operat
 		return load()
 	}
 	stamp := h.Path(a.stamp(op))
-	_, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(stampsDir)}})
+	_, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(stampsDir)}, Flush: []string{stampsDir}})
 	if err == nil {
 		err = a.beginStamp(ctx, h, stamp+".new")
 	}
@@ -71,7 +71,7 @@ func (a *RestartService) withStamp(ctx context.Context, h engine.Host, op operat
 		return failure
 	}
 	if err == nil {
-		_, err = h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", stamp + ".new", stamp}})
+		_, err = h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", stamp + ".new", stamp}, Flush: []string{a.stamp(op)}})
 	}
 	if err != nil {
 		engine.Warn(ctx, display.Message("the next run may repeat this step, because its time was not saved: %v", err))

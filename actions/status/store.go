@@ -17,6 +17,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -135,7 +136,7 @@ func (s Store) update(change func(records) records) error {
 }
 
 func (s Store) openLock() (*os.File, error) {
-	if err := os.MkdirAll(string(s), 0o700); err != nil {
+	if err := durable.MkdirAll(string(s), 0o700); err != nil {
 		return nil, err
 	}
 	name := filepath.Join(string(s), ".lock")
@@ -160,7 +161,7 @@ func (s Store) write(c Cluster, others records) error {
 	}
 	for _, former := range c.memory.files {
 		if former != name && err == nil {
-			err = os.Remove(former)
+			err = durable.Remove(former)
 		}
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 
 	"certbook/cmd/internal/fleet"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/schema/display"
 
 	"go.temporal.io/api/enums/v1"
@@ -28,7 +29,7 @@ var errLocked = errors.New("locked")
 // identity has an ID from the lock file, which moves with the disk.
 func (s *site) claim(ctx context.Context, name, runDir string) (lock *os.File, identity string, err error) {
 	dir := filepath.Join(fleet.Dir(runDir, name), "sites")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return nil, "", err
 	}
 	if lock, err = os.OpenFile(filepath.Join(dir, s.name), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
@@ -59,7 +60,7 @@ func lockedID(f *os.File) (string, error) {
 	}
 	id := rand.Text()[:10]
 	_, err = f.WriteString(id)
-	return id, errors.Join(err, f.Sync())
+	return id, errors.Join(err, f.Sync(), durable.Sync(filepath.Dir(f.Name())))
 }
 
 // checkOthers refuses a site whose tasks a worker with another run directory is taking.

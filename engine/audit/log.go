@@ -10,6 +10,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 
 	"golang.org/x/crypto/ssh"
 )
@@ -42,8 +43,7 @@ type file interface {
 // returns. Errors begin with "audit log: ".
 func Create(path string) (*Log, error) {
 	dir := filepath.Dir(path)
-	last, err := makeDir(dir)
-	if err != nil {
+	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("audit log: make directory: %w", err)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL|os.O_APPEND, 0o600)
@@ -59,9 +59,9 @@ func Create(path string) (*Log, error) {
 		_ = f.Close()
 		return nil, fmt.Errorf("audit log: sync %q: %w", path, err)
 	}
-	if err := syncUp(dir, last); err != nil {
+	if err := durable.Sync(dir); err != nil {
 		_ = f.Close()
-		return nil, fmt.Errorf("audit log: %w", err)
+		return nil, fmt.Errorf("audit log: sync directory %q: %w", dir, err)
 	}
 	log := newLog(f)
 	log.dir = dir
@@ -83,38 +83,6 @@ func Running(path string) (bool, error) {
 }
 
 func newLog(f file) *Log { return &Log{f: f, head: Genesis} }
-
-// makeDir creates dir and its missing parents, and returns the closest parent that
-// already existed.
-func makeDir(dir string) (string, error) {
-	existing := dir
-	for {
-		if _, err := os.Stat(existing); err == nil {
-			break
-		}
-		parent := filepath.Dir(existing)
-		if parent == existing {
-			break
-		}
-		existing = parent
-	}
-	return existing, os.MkdirAll(dir, 0o700)
-}
-
-// syncUp syncs the directories from dir up to and including last, so that their new
-// entries survive a power failure.
-func syncUp(dir, last string) error {
-	for {
-		if err := system.SyncDir(dir); err != nil {
-			return fmt.Errorf("sync directory %q: %w", dir, err)
-		}
-		parent := filepath.Dir(dir)
-		if dir == last || parent == dir {
-			return nil
-		}
-		dir = parent
-	}
-}
 
 // Write adds an event. If its kind is Durable, it is on stable storage when Write
 // returns. The first event must be run-started, none may follow run-finished, and all

@@ -22,7 +22,7 @@ func checkpointFile(run string) string { return path.Join(CheckpointDir, run+".j
 // WriteCheckpoint writes a run's checkpoint to a host and removes the oldest ones there.
 func WriteCheckpoint(ctx context.Context, h engine.Host, run string, doc, sig []byte) error {
 	dir := h.Path(CheckpointDir)
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "700", "--", dir}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "700", "--", dir}, Flush: []string{CheckpointDir}}); err != nil {
 		return err
 	}
 	file, private := checkpointFile(run), engine.FileOptions{Mode: 0o600}
@@ -43,7 +43,7 @@ func WriteCheckpoint(ctx context.Context, h engine.Host, run string, doc, sig []
 	for i, name := range old {
 		old[i] = path.Join(dir, name)
 	}
-	_, err = h.Exec(ctx, engine.Command{Argv: append([]string{"rm", "-f", "--"}, old...)})
+	_, err = h.Exec(ctx, engine.Command{Argv: append([]string{"rm", "-f", "--"}, old...), Flush: []string{CheckpointDir}})
 	return err
 }
 

@@ -167,7 +167,7 @@ func checkCommand(c engine.Command) error {
 			return fmt.Errorf("%s: environment: want NAME=value, not %q", c, e)
 		}
 	}
-	for _, word := range slices.Concat(c.Argv, c.Env, []string{c.Stdout}) {
+	for _, word := range slices.Concat(c.Argv, c.Env, c.Flush, []string{c.Stdout}) {
 		if strings.ContainsRune(word, 0) { // A NUL would end the command line in a shell.
 			return fmt.Errorf("%q contains a NUL byte", c)
 		}
@@ -197,7 +197,7 @@ func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.O
 		program = "sh"
 		argv = append([]string{"sh", "-c", redirectScript, "sh", h.Path(c.Stdout)}, argv...)
 	}
-	out, err := h.run(ctx, argv, c.Env, h.commandInput(c), engine.MaxOutput, how)
+	out, err := h.run(ctx, h.withFlush(c, argv), c.Env, h.commandInput(c), engine.MaxOutput, how)
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", c, withLastOutput(err, c, out))
 	}

@@ -16,6 +16,7 @@ import (
 
 	"certbook/engine/host/openssh"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/schema/display"
 )
 
@@ -255,7 +256,7 @@ func (v *hostKeyVerifier) record(key ssh.PublicKey) error {
 		return errors.New("known hosts: no file for new keys")
 	}
 	name := v.files[0]
-	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+	if err := durable.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return fmt.Errorf("known hosts: %w", err)
 	}
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
@@ -281,7 +282,7 @@ func (v *hostKeyVerifier) record(key ssh.PublicKey) error {
 	if _, err := io.WriteString(f, line); err != nil {
 		return fmt.Errorf("known hosts: %w", err)
 	}
-	if err := f.Sync(); err != nil {
+	if err := errors.Join(f.Sync(), durable.Sync(filepath.Dir(name))); err != nil {
 		return fmt.Errorf("known hosts: %w", err)
 	}
 	return nil

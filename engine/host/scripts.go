@@ -42,4 +42,6 @@ var (
 	writeScript  = script.Read(scripts, "write.sh")
 	removeScript = script.Read(scripts, "remove.sh")
 	keepScript   = script.Read(scripts, "keep.sh")
+
+	flushAfterScript = script.Read(scripts, "flush-after.sh")
 )

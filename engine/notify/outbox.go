@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"certbook/engine/system"
+	"certbook/internal/durable"
 )
 
 // maxWaiting is how many messages are kept for a channel. Older ones are dropped.
@@ -101,7 +102,7 @@ func (c *Channel) deliver(ctx context.Context, dir string, m *Message) (results 
 
 func keep(file string, m *Message) error {
 	text, err := json.Marshal(m)
-	if err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
+	if err = errors.Join(err, durable.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
 		return err
 	}
 	return system.Replace(file, text, 0o600)

@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"github.com/google/renameio/v2"
+
+	"certbook/internal/durable"
 )
 
 // Replace writes a file, or replaces it as a whole. Mode 0 keeps the mode and the owner of the
@@ -42,13 +44,7 @@ func Replace(name string, data []byte, mode fs.FileMode) error {
 }
 
 // SyncDir puts the entries of a directory on stable storage, such as that of a new file.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+func SyncDir(dir string) error { return durable.Sync(dir) }
 
 // Owner returns the IDs of the user and the group of a file. ok is false on Windows.
 func Owner(info fs.FileInfo) (user, group int, ok bool) {

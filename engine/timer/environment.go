@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"certbook/engine/system"
+	"certbook/internal/durable"
 )
 
 // Home is the working directory of the service.
@@ -46,7 +47,7 @@ func (t Timer) writeEnv() error {
 	if len(t.Env) > 0 {
 		return system.Replace(t.envFile(), []byte(t.envText()), 0o600)
 	}
-	if err := os.Remove(t.envFile()); !errors.Is(err, fs.ErrNotExist) {
+	if err := durable.Remove(t.envFile()); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

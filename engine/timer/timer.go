@@ -16,6 +16,7 @@ import (
 	"unicode"
 
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/schema/display"
 )
 
@@ -167,7 +168,15 @@ func (t Timer) Install(ctx context.Context) error {
 	if err := t.Run(ctx, "systemctl", "daemon-reload"); err != nil {
 		return err
 	}
-	return t.Run(ctx, "systemctl", "enable", "--now", t.Name+".timer")
+	if err := t.Run(ctx, "systemctl", "enable", "--now", t.Name+".timer"); err != nil {
+		return err
+	}
+	// systemctl does not write its link to disk. It may also have made the directory for that.
+	wants := filepath.Join(filepath.Dir(t.timer()), "timers.target.wants")
+	if err := durable.Sync(wants); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return durable.Sync(filepath.Dir(wants))
 }
 
 // Uninstall stops the timer and removes its units. It does not stop a run. It reports whether
@@ -183,7 +192,7 @@ func (t Timer) Uninstall(ctx context.Context) (bool, error) {
 		}
 	}
 	for _, file := range []string{t.timer(), t.service(), t.envFile()} {
-		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := durable.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return false, err
 		}
 	}

@@ -303,6 +303,9 @@ docs/development/failures.md:
   - case: Old copies of etcd's data fill the backup.
     tests: [actions/files TestBackupDirGrowingFile]
     sources: [s58]
+  - case: The file system for backups has no inodes left.
+    tests: [cmd/acceptance/commands TestNoInodesForBackups, actions/files TestBackupInodes]
+    sources: []
   - case: "An audit log below `/etc/kubernetes` grows while it is copied."
     tests: [actions/files TestBackupDirGrowingFile]
     sources: []
@@ -326,6 +329,9 @@ docs/development/failures.md:
   - case: A retry renews everything again.
     tests: [engine TestRetryDoesNotApplyWhatIsDone]
     sources: [s3]
+  - case: A power cut leaves a new key empty.
+    tests: [cmd/acceptance/cas TestPowerCut, cmd/acceptance/cas TestEmptyKeysOfARotation]
+    sources: []
   - case: A run is interrupted, or has to be undone.
     tests: [engine/host TestKeepAlive, cmd/acceptance/renewal TestRollbackRefuses]
     sources: []

@@ -15,6 +15,7 @@ import (
 	"certbook/engine/history"
 	"certbook/engine/host"
 	"certbook/engine/report"
+	"certbook/internal/durable"
 	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -56,7 +57,7 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 	if reason := gate.Unlocked(r.Report); reason != "" {
 		errs = append(errs, errors.New(display.Message("a timer renews nothing while the cluster cannot be locked: %s", reason)))
 	}
-	if err := cmp.Or(os.MkdirAll(o.RunDir, 0o700), history.CheckWriters(o.RunDir), writable(o.RunDir)); err != nil {
+	if err := cmp.Or(durable.MkdirAll(o.RunDir, 0o700), history.CheckWriters(o.RunDir), writable(o.RunDir)); err != nil {
 		errs = append(errs, fmt.Errorf("--run-dir: %w", err))
 	}
 	if o.Metrics != "" {

@@ -5,8 +5,10 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 
+	"certbook/internal/durable"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -34,7 +36,7 @@ func Create(name string, text []byte) error {
 		return err
 	}
 	_, err = f.Write(text)
-	return errors.Join(err, f.Close())
+	return errors.Join(err, f.Sync(), f.Close(), durable.Sync(filepath.Dir(name)))
 }
 
 // OnlyThisMachine reports whether an inventory has a single host, whose address is one of this

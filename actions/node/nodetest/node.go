@@ -153,6 +153,8 @@ func (n *FakeNode) Shell(ctx context.Context, c engine.Command) (engine.Output, 
 		filter.Stdin = bytes.NewReader(out.Stdout)
 		out.Stdout, err = filter.Output()
 		return out, err
+	case strings.HasPrefix(purpose, "move the manifest to "): // A test may have its own handler for mv.
+		return n.Exec(ctx, engine.Command{Argv: append([]string{"mv"}, c.Argv[4:]...)})
 	case strings.HasSuffix(purpose, " moving the manifest back"):
 		n.Armed = strings.HasPrefix(purpose, "schedule")
 		return engine.Output{Stdout: []byte("process 4711\n")}, nil

@@ -3,6 +3,8 @@
 #
 #	link.sh TARGET LINK
 set -eu
+. ../../../engine/script/scripts/flush.sh
 rm -f -- "$2.certbook-new"
 ln -s -- "$1" "$2.certbook-new"
 mv -T -- "$2.certbook-new" "$2"
+flush "${2%/*}/"

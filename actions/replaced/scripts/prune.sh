@@ -8,6 +8,7 @@
 # list it only prints them, each followed by a NUL. RUN counts even if it does not exist yet, unless
 # its name is "-".
 set -eu
+. ../../../engine/script/scripts/flush.sh
 nl='
 '
 cd -- "${1%/*}"
@@ -23,5 +24,10 @@ for d in *; do
 		case $nl$old$nl in *"$nl./$d/.certbook-backup$nl"*) ;; *) continue ;; esac
 	fi
 	n=$((n - 1))
-	if [ -n "${4-}" ]; then printf '%s\0' "$d"; else rm -rf -- "./$d"; fi
+	if [ -n "${4-}" ]; then
+		printf '%s\0' "$d"
+	else
+		rm -rf -- "./$d"
+		flush .
+	fi
 done

@@ -6,9 +6,11 @@
 #
 # UNIT is the name for a systemd unit, "" for a plain process. systemd may kill plain processes
 # when their SSH session ends (KillUserProcesses).
+#
+# dd takes the place of flush, because systemd would expand the variables in that function.
 set -eu
 # shellcheck disable=SC2016 # the variables are the inner sh's
-undo='sleep "$3"; if [ -e "$1" ] && [ ! -e "$2" ]; then mv -T -- "$1" "$2"; fi'
+undo='sleep "$3"; if [ -e "$1" ] && [ ! -e "$2" ]; then mv -T -- "$1" "$2" && dd if=/dev/null of="$2" conv=notrunc,fsync; fi'
 if [ -n "$4" ] && [ -d /run/systemd/system ] && command -v systemd-run >/dev/null 2>&1; then
 	systemd-run --quiet --unit="$4" sh -c "$undo" sh "$1" "$2" "$3"
 	printf 'unit %s\n' "$4"

@@ -92,7 +92,8 @@ func runDirectories(parent, id string, activity engine.Activity, hosts []string,
 func hasParkedManifest(activity engine.Activity, host string) bool {
 	for _, command := range slices.Backward(activity.Commands) {
 		argv := advice.Words(command.Line).List()
-		if command.Host != host || len(argv) < 3 || argv[0] != "mv" {
+		isMove := strings.Contains(command.Line, "mv -T ") // It is in a script, except in the logs of releases up to 0.13.0.
+		if command.Host != host || len(argv) < 3 || !isMove {
 			continue
 		}
 		switch from, to := argv[len(argv)-2], argv[len(argv)-1]; {

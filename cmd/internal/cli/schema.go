@@ -10,6 +10,7 @@ import (
 	"certbook/actions"
 	"certbook/engine"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/schema"
 
 	"github.com/spf13/cobra"
@@ -76,7 +77,7 @@ func schemaOf(std streams, kind string, builtin bool) ([]byte, error) {
 // saveSchemas writes the schemas for the documents in a directory.
 func saveSchemas(std streams, dir string, builtin bool) error {
 	dir = filepath.Join(dir, schemaDir)
-	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // schemas are for everybody
+	if err := durable.MkdirAll(dir, 0o755); err != nil { // Schemas are for everybody.
 		return err
 	}
 	for _, kind := range schemaKinds {

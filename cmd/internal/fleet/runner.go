@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/schema/display"
 )
 
@@ -103,7 +104,7 @@ func (r Runner) once(ctx context.Context, c Cluster, t Task) (Report, error) {
 		Task: t, Resume: r.Fleet.Resume, Fleet: r.Fleet.Name, Optional: optional,
 		FleetID: r.Fleet.Storage.ID, FormerInventories: r.Fleet.Storage.Clusters[c.Name].FormerInventories,
 	})
-	if err = errors.Join(err, ctx.Err(), os.MkdirAll(r.Dir(c.Name), 0o700)); err != nil {
+	if err = errors.Join(err, ctx.Err(), durable.MkdirAll(r.Dir(c.Name), 0o700)); err != nil {
 		return Report{}, err
 	}
 	progress, err := r.openProgress(c.Name)

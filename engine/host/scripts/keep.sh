@@ -10,7 +10,7 @@ set -eu
 . ./record.sh
 umask 077
 save=$1 name=$2 user=$3 old=$4 new=$5 size=$6 mode=$7 owner=$8 new_mode=$9
-mkdir -p -- "$save${name%/*}"
+make_directory "$save${name%/*}"
 make_record "$save"
 kept=$save$name
 if [ "$old" != - ] && [ ! -e "$kept" ]; then
@@ -27,4 +27,4 @@ fi
 next_order "$save"
 printf '%s\t%s\t%s\t%s\t%s\norder %s\n' "$now" "$old" "$new" "$user" "$name" "$order" >>"$save/.certbook-files"
 [ "$new" = - ] || printf 'now %s\n' "$new_mode" >>"$save/.certbook-files"
-flush "$save/.certbook-files"
+flush_record "$save" "$save${name%/*}"

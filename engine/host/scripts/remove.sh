@@ -9,14 +9,21 @@ set -eu
 umask 077
 [ -e "$1" ] || [ -L "$1" ] || exit 0
 if [ -n "$2" ]; then
-	mkdir -p -- "${2%/*}"
+	make_directory "${2%/*}"
 	make_record "${3%/*}"
 	real_path "$1"
 	old_details "$(stat -c "$attributes" -- "$1")"
-	[ -e "$2" ] || [ -L "$2" ] || copy_entry "$1" "$2"
+	if [ ! -e "$2" ] && [ ! -L "$2" ]; then
+		part=${2%/*}/.certbook-part
+		rm -f -- "$part"
+		copy_entry "$1" "$part"
+		flush "$part"
+		mv -T -- "$part" "$2"
+	fi
 	if [ -L "$1" ]; then sum='link'; else sum=$(sha256sum <"$1"); fi
 	next_order "${3%/*}"
 	printf '%s\t%s\t-\t%s\nat %s\norder %s\n%s' "$now" "${sum%% *}" "$4" "$real" "$order" "$details" >>"$3"
-	flush "$2" "$3"
+	flush_record "${3%/*}" "${2%/*}"
 fi
 rm -f -- "$1"
+flush "$1"

@@ -137,6 +137,11 @@ keep() {
 	! has "$kept" "$part/${name##*/}" || return 0
 	kept=$kept$part/${name##*/}$nl
 	has "$parts" "$part" || parts=$parts$part$nl savedirs=$savedirs$savedir$nl
+	above=$savedir
+	while [ ! -d "$above/" ]; do # A new directory is only on disk once the one above it is.
+		above=${above%/*}
+		has "$savedirs" "$above/" || savedirs=$savedirs$above/$nl
+	done
 	case $name in
 	*/"$base") saves=$saves$file$nl$part$nl ;;
 	*) links=$links$file$nl$part/${name##*/}$nl ;;
@@ -278,7 +283,7 @@ if [ -n "$save" ]; then
 		shift 3
 	done
 	printf %s "$list" >>"$save/.certbook-files"
-	flush "$save/.certbook-files" "$save"
+	flush_record "$save"
 fi
 
 rename() {
@@ -298,4 +303,4 @@ clean
 if [ -n "$fresh" ] && [ -z "$restores" ] && command -v restorecon >/dev/null 2>&1; then
 	restorecon -- $fresh 2>/dev/null || :
 fi
-flush $dirs
+flush $dirs $fresh

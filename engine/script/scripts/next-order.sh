@@ -4,10 +4,10 @@
 #	next_order DIRECTORY-OF-THE-STEP
 #
 # It sets now to the time in nanoseconds. It sets order to the same number, unless the clock has been set back: the
-# order of a change is always greater than that of the one before it on this host.
+# order of a change is always greater than that of the one before it on this host. The caller flushes order_file, if that is set.
 next_order() {
 	now=$(date +%s%N)
-	order=$now last_order=
+	order=$now last_order= order_file=
 	case $1 in */var/lib/certbook/replaced/*) ;; *) return 0 ;; esac
 	order_file=${1%/var/lib/certbook/replaced/*}/var/lib/certbook/last-change
 	[ ! -f "$order_file" ] || read -r last_order <"$order_file" || :

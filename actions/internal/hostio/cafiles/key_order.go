@@ -15,7 +15,7 @@ func RecordOrder(ctx context.Context, h engine.Host, own pki.Pair, order pki.Key
 		return nil
 	}
 	file := pki.OrderFile(own.Name)
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", h.Path(path.Dir(file))}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", h.Path(path.Dir(file))}, Flush: []string{path.Dir(file)}}); err != nil {
 		return err
 	}
 	return h.WriteFile(ctx, file, []byte(order), engine.FileOptions{})

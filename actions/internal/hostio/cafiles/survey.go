@@ -1,6 +1,7 @@
 package cafiles
 
 import (
+	"bytes"
 	"context"
 	"path"
 	"strings"
@@ -42,11 +43,20 @@ func ReadPairs(ctx context.Context, p engine.Probe, layout kube.Layout) (map[str
 	return pairs, nil
 }
 
-// KeptKeys returns the IDs of a pair's keys in pki.KeysDir.
+// KeptKeys returns the IDs of a pair's keys in pki.KeysDir. A file without content is no key: release 0.13.0
+// has left such files after a power cut.
 func KeptKeys(ctx context.Context, p engine.Probe, name string) (ids []string, err error) {
 	files, err := p.ReadFiles(ctx, pki.KeptKey(name, "*"))
 	for _, f := range files {
+		if isEmpty(f) {
+			continue
+		}
 		ids = append(ids, strings.TrimSuffix(strings.TrimPrefix(path.Base(f.Path), name+"."), ".key"))
 	}
 	return ids, err
+}
+
+// isEmpty reports whether a file has no bytes, or only the zeros that some file systems show in place of lost data.
+func isEmpty(f engine.File) bool {
+	return f.Err == "" && !f.Pending && int64(bytes.Count(f.Data, []byte{0})) == f.Size
 }

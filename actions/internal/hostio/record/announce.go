@@ -35,7 +35,7 @@ func Inherit(ctx context.Context, h engine.Host, dir string, names ...string) {
 		if err == nil && old.Kind == File && now.Kind == File && differs {
 			_, err = h.Exec(ctx, engine.Command{Argv: []string{
 				"cp", "--attributes-only", "--preserve=mode,ownership,xattr", "-T", "--", h.Path(saved), h.Path(name),
-			}})
+			}, Flush: []string{name}})
 		}
 		if err != nil {
 			engine.Warn(ctx,
@@ -51,6 +51,10 @@ func Inherit(ctx context.Context, h engine.Host, dir string, names ...string) {
 func Settle(ctx context.Context, h engine.Host, dir, during string, names ...string) error {
 	found, err := Read(ctx, h, names...)
 	if err != nil {
+		return err
+	}
+	// The owner may have left the new files in memory, and would not start with empty ones after a power cut.
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"true"}, Purpose: "write the new files to disk", Flush: names}); err != nil {
 		return err
 	}
 	var drafts []draft

@@ -15,6 +15,7 @@ import (
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/engine"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/internal/localfile"
 )
 
@@ -137,7 +138,7 @@ func (c Controller) makeDirectory(by Origin, dir string) error {
 	if err := c.makeDirectory(by, filepath.Dir(dir)); err != nil {
 		return err
 	}
-	return c.change(&localChange{Origin: by, Path: dir, New: Entry{Kind: Directory}}, func() error { return os.MkdirAll(dir, 0o700) })
+	return c.change(&localChange{Origin: by, Path: dir, New: Entry{Kind: Directory}}, func() error { return durable.MkdirAll(dir, 0o700) })
 }
 
 // change saves the entry at the path of a change, records the change, and calls do to make it.
@@ -187,7 +188,7 @@ func (c Controller) change(change *localChange, do func() error) error {
 }
 
 func writePrivate(name string, data []byte) error {
-	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+	if err := durable.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return err
 	}
 	return system.Replace(name, data, 0o600)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/internal/durable"
 	"certbook/schema/display"
 )
 
@@ -81,7 +82,7 @@ func (c Controller) readAll() (all []localChange) {
 // RemoveCopies removes old versions, and the directories that were made for them.
 func RemoveCopies(copies []OldCopy) error {
 	for _, old := range copies {
-		if err := os.Remove(old.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := durable.Remove(old.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		own := filepath.Dir(old.Path)

@@ -14,6 +14,7 @@ import (
 
 	"certbook/actions/controller"
 	"certbook/engine"
+	"certbook/internal/durable"
 	"certbook/internal/localfile"
 	"certbook/schema/display"
 )
@@ -183,9 +184,9 @@ func (c localChange) conflict() engine.Finding {
 // restore puts the old entry of the change back.
 func (c localChange) restore() error {
 	if c.Old.Kind == Absent {
-		return os.Remove(c.Path)
+		return durable.Remove(c.Path)
 	}
-	if err := os.MkdirAll(filepath.Dir(c.Path), 0o700); err != nil {
+	if err := durable.MkdirAll(filepath.Dir(c.Path), 0o700); err != nil {
 		return err
 	}
 	if err := c.restoreContent(); err != nil {
@@ -210,18 +211,24 @@ func (c localChange) restore() error {
 	}
 	// A directory gets this bit from its parent, and the list does not have it.
 	inherited := info.Mode() & fs.ModeSetgid
-	return os.Chmod(c.Path, fs.FileMode(mode)|inherited)
+	if err := os.Chmod(c.Path, fs.FileMode(mode)|inherited); err != nil {
+		return err
+	}
+	return durable.Sync(c.Path)
 }
 
 func (c localChange) restoreContent() error {
 	switch c.Old.Kind {
 	case Directory:
-		return os.MkdirAll(c.Path, 0o700)
+		return durable.MkdirAll(c.Path, 0o700)
 	case Link:
 		if err := os.Remove(c.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		return os.Symlink(c.Old.Content, c.Path)
+		if err := os.Symlink(c.Old.Content, c.Path); err != nil {
+			return err
+		}
+		return durable.Sync(filepath.Dir(c.Path))
 	}
 	content, err := c.readCopy()
 	if err != nil {

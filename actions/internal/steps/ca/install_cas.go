@@ -335,7 +335,7 @@ func (a *installCAs) publicFile(ctx context.Context, h engine.Host, g gap) (data
 
 // write replaces a file, or creates it and its directory as kubeadm would.
 func (a *installCAs) write(ctx context.Context, h engine.Host, g gap, file string, data []byte) error {
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(path.Dir(file))}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(path.Dir(file))}, Flush: []string{path.Dir(file)}}); err != nil {
 		return err
 	}
 	old, exists := g.layout.File(file)

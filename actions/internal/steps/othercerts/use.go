@@ -43,7 +43,7 @@ func (c *Certificate) hasOtherRecord() bool { return c.loaded != "" && c.loaded 
 
 // record writes the record of the certificate's service.
 func (c *Certificate) record(ctx context.Context, h engine.Host, text string) error {
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(recordsDir)}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(recordsDir)}, Flush: []string{recordsDir}}); err != nil {
 		return err
 	}
 	return h.WriteFile(ctx, c.entry.recordFile(), []byte(text), engine.FileOptions{})

@@ -70,7 +70,7 @@ func sourceKeyFile(ctx context.Context, source engine.Probe, r pki.Rotation, m p
 // keepKey copies a private key into the host's pki.KeysDir. It takes the key from the host's own file if
 // that has it, and otherwise from the rotation's source.
 func keepKey(ctx context.Context, h engine.Host, r pki.Rotation, own pki.Pair, m pki.Member) error {
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", h.Path(pki.KeysDir)}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", h.Path(pki.KeysDir)}, Flush: []string{pki.KeysDir}}); err != nil {
 		return err
 	}
 	kept, private := pki.KeptKey(r.Name, m.ID), engine.FileOptions{Mode: 0o600}

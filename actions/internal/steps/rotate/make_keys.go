@@ -168,7 +168,7 @@ func (a *makeKeys) makeKey(ctx context.Context, h engine.Host, r pki.Rotation) e
 		}
 	}
 	kept := pki.KeptKey(r.Name, pki.KeyID(key))
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", h.Path(unnamed), h.Path(kept)}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", h.Path(unnamed), h.Path(kept)}, Flush: []string{kept}}); err != nil {
 		return err
 	}
 	return h.WriteFile(ctx, pki.DraftFile(r.Name), []byte(public), engine.FileOptions{})

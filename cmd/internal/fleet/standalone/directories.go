@@ -13,6 +13,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/engine/history"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
@@ -111,7 +112,7 @@ func (c *Controller) Claim() error { return c.claim(true) }
 // claim is Claim. Unless withClusters is set, it leaves the clusters alone, which a check has no need for.
 func (c *Controller) claim(withClusters bool) error {
 	root := fleet.Dir(c.RunDir, "")
-	err := os.MkdirAll(root, 0o700)
+	err := durable.MkdirAll(root, 0o700)
 	if err == nil {
 		err = history.CheckWriters(root)
 	}
@@ -127,7 +128,7 @@ func (c *Controller) claim(withClusters bool) error {
 	all := c.readIndex()
 	before := all.cloneClusters()
 	c.assign(all)
-	if err := os.MkdirAll(c.dir(), 0o700); err != nil {
+	if err := durable.MkdirAll(c.dir(), 0o700); err != nil {
 		return err
 	}
 	if !withClusters {
@@ -135,7 +136,7 @@ func (c *Controller) claim(withClusters bool) error {
 		return write(filepath.Join(root, indexFile), all)
 	}
 	for _, cluster := range c.listed {
-		if err := os.MkdirAll(c.Dir(cluster.Name), 0o700); err != nil {
+		if err := durable.MkdirAll(c.Dir(cluster.Name), 0o700); err != nil {
 			return err
 		}
 		all.link(c.Fleet, cluster.Name)
@@ -161,7 +162,7 @@ func (x *index) link(f *fleet.Fleet, cluster string) {
 	}
 	// The link is a convenience. Results and advice name the directory itself.
 	if target, err := filepath.Rel(filepath.Dir(expected), f.Storage.Clusters[cluster].Dir); err == nil {
-		_ = os.MkdirAll(filepath.Dir(expected), 0o700)
+		_ = durable.MkdirAll(filepath.Dir(expected), 0o700)
 		_ = os.Symlink(target, expected)
 	}
 }

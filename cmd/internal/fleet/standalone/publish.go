@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"certbook/cmd/internal/fleet/view"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/durable"
 	"certbook/schema"
 )
 
@@ -35,7 +35,7 @@ func (c *Controller) storeFault(fault string) error {
 	case isGone(c.faultFile()):
 		return nil
 	}
-	return os.Remove(c.faultFile())
+	return durable.Remove(c.faultFile())
 }
 
 // Publish writes the metrics of a rollout and sends its message. If one of them fails, the other one and the status

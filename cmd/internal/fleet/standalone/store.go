@@ -14,6 +14,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/engine/history"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
@@ -164,7 +165,7 @@ func read(file string, v any) error {
 
 func write(file string, v any) error {
 	data, err := json.Marshal(v)
-	if err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
+	if err = errors.Join(err, durable.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
 		return err
 	}
 	return system.Replace(file, data, 0o600)

@@ -14,6 +14,7 @@ import (
 
 	"certbook/cmd/internal/fleet"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -104,7 +105,7 @@ func readRecord(file string) (*record, error) {
 
 func (r *record) save() error {
 	data, err := json.Marshal(r)
-	if err = errors.Join(err, os.MkdirAll(filepath.Dir(r.file), 0o700)); err != nil {
+	if err = errors.Join(err, durable.MkdirAll(filepath.Dir(r.file), 0o700)); err != nil {
 		return err
 	}
 	return system.Replace(r.file, data, 0o600)

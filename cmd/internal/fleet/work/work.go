@@ -19,6 +19,7 @@ import (
 	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/engine/system"
+	"certbook/internal/durable"
 	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/advice"
@@ -88,7 +89,7 @@ func (c Cluster) Do(ctx context.Context, t fleet.Task) fleet.Report {
 
 // lock waits for other tasks, and for runs that somebody has started by hand in this directory.
 func (c Cluster) lock(ctx context.Context) (*os.File, error) {
-	if err := os.MkdirAll(c.RunDir, 0o700); err != nil {
+	if err := durable.MkdirAll(c.RunDir, 0o700); err != nil {
 		return nil, err
 	}
 	if err := history.CheckWriters(c.RunDir); err != nil {

@@ -4,6 +4,7 @@
 # Names with a newline are left out.
 #
 #	find-links.sh ROOT FILE COUNT LIST
+. ../../../../../engine/script/scripts/flush.sh
 root=${1%/}
 file=$(readlink -f -- "$2")
 nl='
@@ -13,7 +14,8 @@ if [ "$(printf '%s\n' "$names" | wc -l)" -lt "$3" ]; then
 	names=$names$nl$(timeout 20 find "$root/" -xdev -samefile "$file" ! -path "*$nl*" 2>/dev/null)
 fi
 umask 077
-mkdir -p -- "${4%/*}"
+make_directory "${4%/*}"
 printf '%s\n' "$names" | grep -v -x -F -e "$file" -e '' | sort -u | while IFS= read -r name; do
 	printf '%s\n' "${name#"$root"}"
-done | tee -a -- "$4"
+done | tee -a -- "$4" || exit
+flush "$4" "${4%/*}"

@@ -4,9 +4,13 @@
 #
 #	hold-links.sh FILE...
 set -eu
+. ../../../../../engine/script/scripts/flush.sh
 for file; do
 	file=$(readlink -f -- "$file")
 	held=${file%/*}/.certbook.hardlinked.${file##*/}.certbook-new
 	rm -f -- "$held"
 	ln -- "$file" "$held"
+	shift
+	set -- "$@" "${file%/*}/"
 done
+flush "$@"

@@ -19,4 +19,5 @@ for file; do
 		mv -f -- "$held" "$file"
 	fi
 	rm -f -- "$held"
+	flush "${file%/*}/"
 done

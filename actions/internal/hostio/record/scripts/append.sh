@@ -8,7 +8,7 @@ set -eu
 . ../../../../../engine/script/scripts/flush.sh
 . ../../../../../engine/script/scripts/next-order.sh
 umask 077
-mkdir -p -- "$1"
+make_directory "$1"
 : >"${1%/*}/.certbook-backup"
 next_order "$1"
 tab=$(printf '\t')
@@ -21,4 +21,4 @@ while IFS= read -r line; do
 	*) printf '%s\n' "$line" ;;
 	esac
 done >>"$1/$2"
-flush "$1/$2" "$1"
+flush "$1/$2" "$1" "${1%/*}/" ${order_file:+"$order_file"}

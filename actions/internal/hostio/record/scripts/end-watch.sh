@@ -4,7 +4,9 @@
 #
 #	end-watch.sh DIRECTORY
 set -eu
+. ../../../../../engine/script/scripts/flush.sh
 rm -rf -- "$1"
+flush "$1"
 run=${1%/*}
 for step in "$run"/*; do
 	[ ! -e "$step" ] || exit 0

@@ -1,4 +1,5 @@
 #!/bin/sh
 # Creates a directory and those above it: make-directory.sh DIRECTORY UMASK
+. ../../../../../engine/script/scripts/flush.sh
 umask "$2"
-mkdir -p -- "$1"
+make_directory "$1"

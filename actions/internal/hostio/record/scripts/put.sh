@@ -23,14 +23,17 @@ if [ "$kind" = d ]; then
 		rm -f -- "$path"
 		mkdir -- "$path"
 		restorecon -- "$path" 2>/dev/null || :
+		flush "${path%/*}/"
 	fi
 	[ -z "$source" ] || copy_directory_attributes "$source" "$path" || :
 	set_attributes "$path"
+	flush "$path"
 	exit
 fi
 if is_directory; then rmdir -- "$path"; fi
 if [ -z "$kind" ]; then
 	rm -f -- "$path"
+	flush "$path"
 	exit
 fi
 stage=$(mktemp -d -- "${path%/*}/.certbook.XXXXXXXXXX")
@@ -43,8 +46,11 @@ if [ "$kind" = f ]; then
 	touch -- "$stage/new"
 	flush "$stage/new"
 fi
-if [ -d "$path" ] || [ -d "$stage/new" ]; then
-	mv -fT -- "$stage/new" "$path" 2>/dev/null && exit
+if [ ! -d "$path" ] && [ ! -d "$stage/new" ]; then
+	mv -fT -- "$stage/new" "$path"
+elif ! mv -fT -- "$stage/new" "$path" 2>/dev/null; then
 	rm -f -- "$path" # The mv of the Rust coreutils mistakes a link to a directory for a directory.
+	mv -fT -- "$stage/new" "$path"
 fi
-mv -fT -- "$stage/new" "$path"
+rm -rf -- "$stage"
+flush "${path%/*}/"

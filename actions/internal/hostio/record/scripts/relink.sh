@@ -4,6 +4,7 @@
 #
 #	relink.sh ROOT INODE LINKS FILE...
 set -eu
+. ../../../../../engine/script/scripts/flush.sh
 root=${1%/} inode=$2 links=$3
 shift 3
 [ -f "$1" ] || exit 0
@@ -37,6 +38,7 @@ for file; do
 	touch -- "$stage/new" # It must be newer than the processes that have read the other version.
 	mv -fT -- "$stage/new" "$file"
 	rmdir -- "$stage"
+	flush "$file" "${file%/*}/"
 done
 for file; do
 	[ "$(stat -c %h -- "$file")" -ge "$links" ] || printf apart
