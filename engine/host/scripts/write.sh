@@ -302,5 +302,6 @@ into rename $renames
 clean
 if [ -n "$fresh" ] && [ -z "$restores" ] && command -v restorecon >/dev/null 2>&1; then
 	restorecon -- $fresh 2>/dev/null || :
+	[ -z "$labels" ] || flush $fresh
 fi
-flush $dirs $fresh
+flush $dirs
