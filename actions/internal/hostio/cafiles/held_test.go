@@ -23,7 +23,7 @@ func TestNoteNewKeys(t *testing.T) {
 	} {
 		machine := hosttest.NewFake()
 		if c.kept != "" {
-			machine.Put(pki.KeptKey(pki.ClusterCA, c.kept), nil)
+			machine.Put(pki.KeptKey(pki.ClusterCA, c.kept), []byte("a key"))
 		}
 		rotating := trust.Authority{Name: pki.ClusterCA, Stage: pki.StageTrust, Former: "old", Key: c.signsWith, Private: c.signsWith != ""}
 		held := trust.Held{Authorities: []trust.Authority{rotating}}

@@ -165,7 +165,9 @@ func fakeMaster(t *testing.T, managerFlag string, apiFlags ...string) (*hosttest
 
 func TestReadCAs(t *testing.T) {
 	h, cluster := fakeMaster(t, "--v=1")
-	h.Put(pki.KeptKey(pki.ClusterCA, "0f"), nil)
+	h.Put(pki.KeptKey(pki.ClusterCA, "0f"), []byte("a key"))
+	h.Put(pki.KeptKey(pki.ClusterCA, "1f"), nil) // This one and the next have lost their content in a power cut.
+	h.Put(pki.KeptKey(pki.ClusterCA, "2f"), make([]byte, 100))
 	h.Delete(pkiDir + "etcd/ca.key")
 	h.Put(pkiDir+"front-proxy-ca.key", cluster.KeyPEM(t))
 	facts := func(c pki.HostCA) string {
