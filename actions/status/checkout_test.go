@@ -22,6 +22,20 @@ insert:
       - {id: smoke, action: run-command, with: {argv: [smoke, "${vars.target}"]}}
 `
 
+// outlineOf stands in for the loader of a run. Each overlay adds the step smoke, and a gate reads the variable target.
+func outlineOf(_ string, s procedure.Settings) (procedure.Outline, error) {
+	outline := procedure.Outline{RenewBefore: 30 * day, Variables: map[string]procedure.Variable{}}
+	for _, file := range s.Overlays {
+		outline.Files = append(outline.Files, procedure.File{Path: file})
+		outline.Steps = append(outline.Steps, procedure.Step{ID: "smoke", File: file})
+	}
+	for _, assignment := range s.Set {
+		name, value, _ := strings.Cut(assignment, "=")
+		outline.Variables[name] = procedure.Variable{Value: value, Source: procedure.FromSet, MayBeTicket: name == "target"}
+	}
+	return outline, nil
+}
+
 // checkout is a directory with the inventory prod.yaml and the overlay hook.yaml, and a machine that works with them.
 type checkout struct {
 	*machine
@@ -69,7 +83,7 @@ func (c checkout) renewalWithHook() procedure.Procedure {
 // remembering returns the result of a run that has found certificates with so many days left, and remembers a record.
 func (c checkout) remembering(days int, record procedure.Record) Cluster {
 	result := c.result(found(false, days), c.command("renew"))
-	result.memory.Site = record
+	result.memory.Site, result.load = record, outlineOf
 	result.memory.Site.AsOf = c.now
 	return result
 }
@@ -83,7 +97,7 @@ func (c checkout) save(result Cluster) {
 func (c checkout) status(runs ...*history.Run) Cluster {
 	list, errs := c.store.All()
 	require.Empty(c, errs)
-	list = WithRuns(list, runs, "", c.now)
+	list = WithRunsAndLoader(list, runs, "", c.now, func(*engine.Invocation) procedure.Loader { return outlineOf })
 	require.Len(c, list, 1)
 	return list[0]
 }

@@ -11,6 +11,7 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -50,6 +51,10 @@ type Cluster struct {
 	visit  visit
 	route  []advice.Step // It is set by Diagnose.
 	runDir string        // Commands need it to find its runs. It is "" for the default.
+
+	load       procedure.Loader // If it is nil, commands cannot be compared.
+	typedScope *advice.Scope    // It is that of the command whose result this is, and nil for a stored one.
+	nextSteps  []advice.Advice  // Next has their sentences.
 
 	// WithRuns sets these.
 	lastRenewal *Run     // It is nil if there was none, or if it is Run.

@@ -26,7 +26,7 @@ func (s Stopped) editedDocument() string {
 // invocation returns the flags of the last attempt, with the files as a resume would find them now.
 func (s Stopped) invocation() *engine.Invocation {
 	in := *s.Last().Origin.Invocation
-	move := procedure.Move{From: in.Inventory, To: s.Last().Inventory(), Disk: procedure.ReadFile}
+	move := procedure.Move{From: in.Inventory, To: s.Last().Inventory()}
 	in.Inventory, in.Playbook = move.To, move.Find(in.Playbook)
 	in.SiteOverlays, in.Overlays, in.Vars = move.FindAll(in.SiteOverlays), move.FindAll(in.Overlays), move.FindAll(in.Vars)
 	return &in

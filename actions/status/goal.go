@@ -10,6 +10,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/saved"
+	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -234,7 +235,24 @@ func (s Stopped) namingCleanup(a advice.Advice) advice.Advice {
 func again(in *engine.Invocation, scope advice.Scope, set ...string) advice.Advice {
 	earlier := advice.Run(in.Identity(), in.Set...)
 	earlier.Limit = in.Limit
+	own := settingsToRepeat(in, scope)
+	scope.Settings, scope.Choice = func(string) advice.Settings { return own }, nil
 	return scope.Again(earlier, set...)
+}
+
+// settingsToRepeat returns the settings of a run. If a scope advises the same files, they are spelled as it has them,
+// which may be as they were typed. Otherwise the scope has those of another command.
+func settingsToRepeat(in *engine.Invocation, scope advice.Scope) advice.Settings {
+	own := procedure.Settings(SettingsOf(in))
+	advised := procedure.Settings(scope.SettingsFor(advice.Run(in.Identity())))
+	filesOf := func(s procedure.Settings) []string {
+		return s.Without(slices.Concat(s.Set, in.SiteOverlays)...).Parts()
+	}
+	if scope.Settings != nil && slices.Equal(filesOf(advised), filesOf(own)) {
+		own.Overlays, own.Vars, own.Copy, own.Exchange = advised.Overlays, advised.Vars, advised.Copy, advised.Exchange
+	}
+	own.Outdated = own.Redacted()
+	return advice.Settings(own)
 }
 
 // wayOutOf returns what an error says about another try, or the zero value.

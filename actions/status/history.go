@@ -8,6 +8,7 @@ import (
 	"certbook/actions/certs"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -19,6 +20,12 @@ const forgotten = 400 * 24 * time.Hour
 // which only runs are known, and what to do about a run that did not succeed. flags are added to
 // the commands that it suggests. Each cluster is listed once, the newest first.
 func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []Cluster {
+	return WithRunsAndLoader(list, runs, flags, now, func(*engine.Invocation) procedure.Loader { return nil })
+}
+
+// WithRunsAndLoader is WithRuns with what loads the commands for the hosts of each cluster. Without that, today's command
+// and the old one cannot be compared.
+func WithRunsAndLoader(list []Cluster, runs history.Runs, flags string, now time.Time, loaderFor func(*engine.Invocation) procedure.Loader) []Cluster {
 	all := oneForEach(list).withLogged(runs)
 	for _, c := range slices.Backward(all) { // If a key has led to several clusters in turn, the newest one gets it.
 		runs.Join(c.Keys())
@@ -28,6 +35,7 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 		c := &all[i]
 		*c = c.concluded()
 		c.marker = markerOf(*c, runs)
+		c.load = loaderFor(&engine.Invocation{HostChoice: c.memory.Choice, Inventory: c.Inventory, Root: c.Root})
 		c.advise(runs, open, last, flags, now)
 		if c.Urgency(now) != certs.Fine {
 			c.adviseAboutInventory(all[:i])

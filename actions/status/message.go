@@ -153,14 +153,14 @@ func (c Cluster) details(title string) string {
 	for _, reason := range c.Postponed[:min(len(c.Postponed), most)] {
 		line("not now: %s", shortLine(reason, len(c.Postponed)))
 	}
-	open := c.Open("")
-	if len(open)+len(c.Next) > 0 {
+	open, steps := c.Open(""), c.nextWithChoice()
+	if len(open)+len(steps) > 0 {
 		line("\nas seen from %s:", display.Line(c.Machine))
 	}
 	for _, unfinished := range open {
 		line("%s", c.completed(unfinished))
 	}
-	for _, next := range c.Next {
+	for _, next := range steps {
 		line("next: %s", withCommandLines(c.completed(next)))
 	}
 	return strings.TrimSpace(text.String())

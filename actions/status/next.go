@@ -20,14 +20,14 @@ import (
 
 // advise adds what the logs know about the cluster, and what to do. last is its newest run, or nil.
 func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *history.Run, flags string, now time.Time) {
-	site := c.proceduresAfter(runs)
+	site := c.proceduresAfter(runs, c.today())
 	if files := c.memory.files; len(files) > 0 {
 		site = Store(filepath.Dir(files[0])).withFleets(site, *c)
 	}
 	if site.AsOf.After(c.memory.Site.AsOf) && site.AsOf.After(c.Checked) { // A rollout or a killed run has followed the last advice.
 		c.memory.Advised = nil
 	}
-	c.memory.Site = site.SeenFrom(c.Inventory, procedure.ReadFile)
+	c.memory.Site = site.SeenFrom(c.today())
 	c.settle()
 	c.SetUnfinished(open, flags)
 	circumstances := diagnosis.Circumstances{Scope: c.scope(), ScopeIsPartial: true}
@@ -78,7 +78,7 @@ func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *hist
 	if !isRunning(last) {
 		steps = c.withPending(steps, runs, circumstances.Scope)
 	}
-	c.Next = sentences(steps)
+	c.Next, c.nextSteps = sentences(steps), steps
 }
 
 // heldBackGoal returns the goal of the newest work that is held back. It is zero if there is none.
@@ -147,7 +147,7 @@ func (c Cluster) goalOfFindings(heldBack goal, scope advice.Scope, now time.Time
 	case hasCommand, c.Urgency(now) == certs.Fine:
 		return goal{}
 	case due >= 0:
-		next = c.command(threshold.Renew(threshold.Of(c.Hosts[due].Expiry))).After(display.Message("renew the certificates that are due"))
+		next = c.renewal(threshold.Of(c.Hosts[due].Expiry)).After(display.Message("renew the certificates that are due"))
 		if namesProblem {
 			next.Text = display.Message("once that is solved, renew the certificates")
 		}
@@ -157,6 +157,15 @@ func (c Cluster) goalOfFindings(heldBack goal, scope advice.Scope, now time.Time
 		next.Text = display.Message("once that is solved, check again")
 	}
 	return goal{finish: next}
+}
+
+// renewal returns the command that renews what is due within some time. The old command may have that threshold itself.
+func (c Cluster) renewal(before time.Duration) advice.Advice {
+	renewal := threshold.Renew(before)
+	if set := renewal.Set.List(); len(set) > 0 && slices.Contains(c.choiceFor(advice.Renew).First.Set, set[0]) {
+		renewal.Set = ""
+	}
+	return c.command(renewal)
 }
 
 // fixOf returns the fix to show beside a problem. It is "" if an unfinished run would refuse that, or if it would

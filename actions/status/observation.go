@@ -16,7 +16,6 @@ import (
 	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/internal/contract"
-	"certbook/internal/procedure"
 	"certbook/schema/advice"
 )
 
@@ -163,7 +162,7 @@ func observe(rep *engine.Report, host string, in *engine.Invocation, ended time.
 		case certs.Expiry:
 			seen.Master = identity.MasterOf(&out)
 		case certs.Proofs:
-			seen.OnlyFiles = in.Identity() == advice.CheckOnly && procedure.Assigned(in.Set...)["verify_served"] == false
+			seen.OnlyFiles = in.Identity() == advice.CheckOnly && slices.ContainsFunc(in.Set, skipsProofs)
 		}
 	}
 	hasFailed := !rep.Run.Plan && rep.Outcome != engine.OutcomeOK && !rep.IsWaiting()
@@ -172,6 +171,8 @@ func observe(rep *engine.Report, host string, in *engine.Invocation, ended time.
 	}
 	return seen
 }
+
+func skipsProofs(assignment string) bool { return strings.EqualFold(assignment, "verify_served=false") }
 
 func originOfThreshold(in *engine.Invocation) threshold.Origin {
 	isSet := slices.ContainsFunc(in.Set, threshold.IsSetBy)

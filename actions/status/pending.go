@@ -42,7 +42,7 @@ func renewedOn(h overview.HostCheck) (list []procedure.Certificate) {
 		beginsWithIt := func(ca certs.Certificate) bool { return ca.IsCA && ca.NotBefore == c.NotBefore }
 		if !c.IsCA && (c.Renewable || c.External || c.Due) {
 			beginsWithCA := slices.ContainsFunc(h.Expiry.Certificates, beginsWithIt)
-			list = append(list, procedure.Certificate{Name: c.Name, NotBefore: notBefore, NotAfter: notAfter, BeginsWithCA: beginsWithCA})
+			list = append(list, procedure.Certificate{Name: c.Name, Path: c.Path, NotBefore: notBefore, NotAfter: notAfter, BeginsWithCA: beginsWithCA})
 		}
 	}
 	return list
@@ -51,8 +51,10 @@ func renewedOn(h overview.HostCheck) (list []procedure.Certificate) {
 // pendingGoal returns the goal of work that was held back, or has failed.
 func (c Cluster) pendingGoal(work procedure.Work, runs history.Runs, scope advice.Scope) goal {
 	settings, gone := work.Repeated(c.today())
-	scope.Settings = func(string) advice.Settings { return advice.Settings(settings) }
-	command := again(&engine.Invocation{Playbook: work.Playbook, Set: settings.Set, Limit: work.Limit}, scope)
+	scope.Settings, scope.Choice = func(string) advice.Settings { return advice.Settings(settings) }, nil
+	command := advice.Run(work.Playbook, settings.Set...)
+	command.Limit = work.Limit
+	command = scope.Again(command)
 	command.Text = display.Message("when nothing holds it back any more, repeat the run")
 	switch i := slices.IndexFunc(runs, func(r *history.Run) bool { return r.ID == work.Run }); {
 	case len(gone) > 0:

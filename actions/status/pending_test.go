@@ -28,7 +28,7 @@ const (
 func pendingWork(playbook string, set ...string) procedure.Work {
 	work := procedure.Work{Playbook: playbook, Hosts: []string{"m1", "m2"}, Run: heldBackRun}
 	work.Set = set
-	return work.Described("", procedure.ReadFile)
+	return work.Described(procedure.Today{Loader: outlineOf})
 }
 
 func recordOf(pending ...procedure.Work) procedure.Record { return procedure.Record{Pending: pending} }
@@ -74,7 +74,7 @@ func TestLoggedRunWithLimitLeavesThePendingWorkOfOtherHosts(t *testing.T) {
 	run := idleRun(site.now.Add(time.Hour), in)
 	run.Hosts, run.Postponed, stored.Postponed = []string{"m1"}, true, []string{"only on Sundays"}
 
-	pending := stored.proceduresAfter(history.Runs{run}).Pending
+	pending := stored.proceduresAfter(history.Runs{run}, stored.today()).Pending
 	require.Len(t, pending, 2)
 	assert.Equal(t, []string{"m2"}, pending[0].Hosts)
 	assert.Equal(t, []string{"m1"}, pending[1].Hosts)

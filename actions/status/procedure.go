@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/internal/procedure"
@@ -27,7 +26,7 @@ func (s Store) Procedures(seen Cluster, runs history.Runs) (record procedure.Rec
 		logged, _ := oneForEach(stored.onlyLogged(runs)).take(seen)
 		known.visit.formerKeys = union(seen.Keys(), logged.Keys()...)
 	}
-	record = s.withFleets(known.proceduresAfter(runs), seen).SeenFrom(seen.Inventory, procedure.ReadFile)
+	record = s.withFleets(known.proceduresAfter(runs, seen.today()), seen).SeenFrom(seen.today())
 	hasSteps := func(c Cluster) bool {
 		return slices.ContainsFunc(c.memory.Site.Procedures, procedure.Procedure.HasSteps)
 	}
@@ -52,7 +51,8 @@ func (s Store) withFleets(record procedure.Record, c Cluster) procedure.Record {
 			found, _ := read(In(filepath.Join(dir, c.Given)).stem(c) + ".json") // Other clusters have no such file.
 			record.Fleet = union(record.Fleet, found.overlaysOfFleet()...)
 			if ofFleet := found.memory.Site; ofFleet.AsOf.After(record.AsOf) {
-				for _, p := range ofFleet.Procedures {
+				runs, _ := history.Dir(filepath.Join(dir, c.Given)).Runs() // Rollouts report the logs that cannot be read.
+				for _, p := range found.withoutUndone(ofFleet, runs).Procedures {
 					record = record.WithLast(p)
 				}
 				record.AsOf = ofFleet.AsOf
@@ -72,7 +72,7 @@ func (c Cluster) overlaysOfFleet() []string {
 }
 
 // proceduresAfter returns the stored procedures with what only the logs of the runs know.
-func (c Cluster) proceduresAfter(runs history.Runs) procedure.Record {
+func (c Cluster) proceduresAfter(runs history.Runs, today procedure.Today) procedure.Record {
 	record := c.memory.Site
 	record.Fleet = c.overlaysOfFleet()
 	var last *history.Run
@@ -85,68 +85,86 @@ func (c Cluster) proceduresAfter(runs history.Runs) procedure.Record {
 		last = r
 		_, isKnown := record.Of(in.BasedOn)
 		wasHeldBack := r.Postponed || r.Waits
-		isFirstUse := !isKnown && r.Outcome != engine.OutcomeUnchanged
+		isFirstUse := !isKnown && r.Outcome != engine.OutcomeUnchanged && loggedProcedure(r).HasSteps()
 		hasCounted := r.HasReplaced() || wasHeldBack || isFirstUse
 		mayReplace := r.Origin.Undoes == "" && (!isKnown || !r.Origin.Repair.HasCommand())
 		if procedure.HasProcedure(in.BasedOn) && hasCounted && mayReplace {
-			record = record.WithLast(loggedProcedure(in))
+			record = record.WithLast(loggedProcedure(r))
 			record.AsOf = r.Started
 		}
 	}
+	record = c.withoutUndone(record, runs)
 	if ofTimer := procedure.Settings(settingsIn(c.memory.Settings)); c.memory.Site.AsOf.IsZero() && len(ofTimer.Paths()) > 0 {
 		renewal, _ := record.Of(advice.Renew) // A timer that was held back has left no log.
-		renewal.Settings, renewal.FromLog = renewal.With(ofTimer), true
-		record = record.With(renewal)
+		ofTimer.Copy = renewal.Copy
+		record = record.With(procedure.Procedure{Playbook: advice.Renew, Settings: ofTimer, Inventory: renewal.Inventory, FromLog: true})
 	}
 	if last != nil && (Stopped{Operation: runs.Operation(last)}).isHeldBack() {
-		if work := loggedWork(last); len(c.Postponed) > 0 || !work.IsRoutine() {
-			record = record.Postponing(work, false)
+		if work := loggedWork(last).Described(today); len(c.Postponed) > 0 || !work.IsRoutine() {
+			record = record.SeenFrom(today).Postponing(work, false)
 		}
 	}
 	return record
 }
 
-func loggedProcedure(in *engine.Invocation) procedure.Procedure {
-	settings := ScopeOf(in).SettingsFor(advice.Run(in.Identity()))
-	settings.Set = advice.Redacted(slices.DeleteFunc(settings.Set, threshold.IsSetBy))
-	return procedure.Procedure{Playbook: in.Identity(), Settings: procedure.Settings(settings), Inventory: in.Inventory, FromLog: true}
+// withoutUndone returns the record without the procedures whose runs a rollback has undone. The logs have the command
+// that was the old one before.
+func (c Cluster) withoutUndone(record procedure.Record, runs history.Runs) procedure.Record {
+	if !slices.ContainsFunc(runs, func(r *history.Run) bool { return r.Origin.Undoes != "" }) {
+		return record
+	}
+	for _, p := range record.Procedures {
+		if earlier, isUndone := c.runBefore(p, runs); isUndone && earlier != nil {
+			record = record.With(loggedProcedure(earlier))
+		} else if isUndone {
+			record = record.Forgetting(p.Playbook)
+		}
+	}
+	return record
+}
+
+// runBefore reports whether the run of a procedure was undone. If so, it returns the last one of that playbook that has
+// changed hosts or was held back, and was not undone. That may be nil.
+func (c Cluster) runBefore(p procedure.Procedure, runs history.Runs) (_ *history.Run, isUndone bool) {
+	for _, r := range slices.Backward(runs) {
+		in := r.Origin.Invocation
+		if in == nil || in.Identity() != p.Playbook || r.Origin.Undoes != "" || !c.Keys().Has(in) {
+			continue
+		}
+		switch wasUndone := runs.Operation(r).UndoneBy() != nil; {
+		case wasUndone && p.Date.After(r.Started) && !isUndone: // A timer that was held back later has left no log.
+			return nil, false
+		case wasUndone:
+			isUndone = true
+		case r.Origin.Repair.HasCommand() && loggedProcedure(r).IsEmpty():
+		case r.HasReplaced(), r.Postponed, r.Waits:
+			return r, isUndone
+		}
+	}
+	return nil, isUndone
+}
+
+func loggedProcedure(r *history.Run) procedure.Procedure {
+	in := r.Origin.Invocation
+	p := procedure.Procedure{Playbook: in.Identity(), Settings: loggedSettings(in), Inventory: in.Inventory, Date: r.Started, FromLog: true}
+	p.Set = advice.LastingFor(p.Playbook, p.Set, advice.ForCluster)
+	for _, file := range in.SiteOverlays {
+		p.Files = append(p.Files, procedure.File{Path: file, ByFleet: true})
+	}
+	return p
 }
 
 func loggedWork(r *history.Run) procedure.Work {
 	in := r.Origin.Invocation
-	work := procedure.Work{Playbook: in.Identity(), Name: r.Origin.Playbook, Limit: in.Limit, Hosts: r.Hosts, Run: r.ID}
-	work.Settings = procedure.Settings(ScopeOf(in).Settings(in.Identity()))
-	work.Set = advice.Redacted(work.Set)
-	return work.Described(in.Inventory, procedure.ReadFile)
+	return procedure.Work{
+		Playbook: in.Identity(), Name: r.Origin.Playbook, Settings: loggedSettings(in), Inventory: in.Inventory,
+		Limit: in.Limit, Hosts: r.Hosts, Run: r.ID,
+	}
 }
 
-// today returns what holds for the commands that the status advises. The status compiles no playbook, so only the last
-// command can tell what one playbook takes of another.
-func (c Cluster) today() procedure.Today {
-	fit := func(playbook string, other procedure.Procedure) procedure.Settings {
-		fitting, wasAdvised := c.memory.Advised[playbook]
-		if !wasAdvised {
-			return other.Settings
-		}
-		return other.Within(fitting)
-	}
-	return procedure.Today{Disk: procedure.ReadFile, Inventory: c.Inventory, Fleet: c.memory.Site.Fleet, Fit: fit}
-}
-
-// settingsFor returns the settings with which the status advises a playbook.
-func (c Cluster) settingsFor(playbook string) advice.Settings {
-	if playbook == advice.CheckOnly {
-		return advice.Settings{}
-	}
-	return advice.Settings(c.procedures().Advise(playbook, procedure.Settings{}, c.today()))
-}
-
-// procedures returns those of the cluster. The flags of a check stand in for a renewal that has had none.
-func (c Cluster) procedures() procedure.Record {
-	renewal, _ := c.memory.Site.Of(advice.Renew)
-	if !renewal.IsEmpty() {
-		return c.memory.Site
-	}
-	renewal.Settings, renewal.FromLog = c.memory.Advised[advice.Renew], true
-	return c.memory.Site.With(renewal)
+// loggedSettings returns the settings of a run as they may be stored.
+func loggedSettings(in *engine.Invocation) procedure.Settings {
+	settings := procedure.Settings(ScopeOf(in).Settings(in.Identity()))
+	settings.Set = advice.Redacted(settings.Set)
+	return settings
 }

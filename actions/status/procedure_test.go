@@ -44,7 +44,7 @@ func TestWhichLoggedRunsReplaceAProcedure(t *testing.T) {
 	} {
 		tc.run.Origin.Invocation = site.command(tc.playbook, "hook.yaml")
 		tc.change(&tc.run)
-		record := stored.proceduresAfter(history.Runs{&tc.run})
+		record := stored.proceduresAfter(history.Runs{&tc.run}, stored.today())
 		remembered, _ := record.Of(tc.playbook)
 		assert.Equal(t, tc.counts, len(remembered.Overlays) > 0, name)
 		assert.Equal(t, tc.counts, record.AsOf.Equal(later), name)
@@ -58,17 +58,16 @@ func TestProcedureFromALogLacksWhatWasOnlyForThatRun(t *testing.T) {
 		Set: []string{"force=true", "renew_before=90d", "target=shop", "password=hunter2"},
 	}
 	assert.Equal(t, procedure.Procedure{
-		Playbook: "renew", Inventory: "/site/prod.yaml", FromLog: true,
+		Playbook: "renew", Inventory: "/site/prod.yaml", FromLog: true, Date: now,
+		Files: []procedure.File{{Path: "/fleet.yaml", ByFleet: true}},
 		Settings: procedure.Settings{
 			Copy: "/site/my-renew.yaml", Overlays: []string{"/fleet.yaml", "/site/hook.yaml"}, Vars: in.Vars,
-			Set: []string{"target=shop", "password=REDACTED"},
+			Set: []string{"renew_before=90d", "target=shop", "password=REDACTED"},
 		},
-	}, loggedProcedure(in))
+	}, loggedProcedure(idleRun(now, in)))
 
 	work := loggedWork(idleRun(now, in))
 	assert.Equal(t, []string{"force=true", "renew_before=90d", "target=shop", "password=REDACTED"}, work.Set)
-	assert.Equal(t, []string{"force=true"}, work.Asks)
-	assert.Equal(t, 90*day, work.Before)
 }
 
 func TestWhichHeldBackRunsOfTheLogsArePending(t *testing.T) {
@@ -93,7 +92,7 @@ func TestWhichHeldBackRunsOfTheLogsArePending(t *testing.T) {
 	} {
 		c := site.remembering(300, recordOf())
 		c.Postponed = tc.postponed
-		assert.Len(t, c.proceduresAfter(tc.runs).Pending, tc.pending, name)
+		assert.Len(t, c.proceduresAfter(tc.runs, c.today()).Pending, tc.pending, name)
 	}
 }
 
@@ -101,15 +100,15 @@ func TestFlagsOfAnEarlierReleaseOnlyCountUntilARunIsRemembered(t *testing.T) {
 	site := newCheckout(t)
 	c := site.remembering(300, recordOf())
 	c.memory.Settings = advice.Join("-f", site.path("hook.yaml"))
-	assert.Empty(t, c.proceduresAfter(nil).Procedures)
+	assert.Empty(t, c.proceduresAfter(nil, c.today()).Procedures)
 
 	c.memory.Site = recordOf()
-	renewal, _ := c.proceduresAfter(nil).Of("renew")
+	renewal, _ := c.proceduresAfter(nil, c.today()).Of("renew")
 	assert.Equal(t, []string{site.path("hook.yaml")}, renewal.Overlays)
 	assert.True(t, renewal.FromLog)
 
 	c.memory.Settings = ""
-	assert.Empty(t, c.proceduresAfter(nil).Procedures)
+	assert.Empty(t, c.proceduresAfter(nil, c.today()).Procedures)
 }
 
 func TestRememberedRecordOutlastsChecks(t *testing.T) {
@@ -153,7 +152,7 @@ func TestNewCheckoutIsAdvisedWithItsOwnFiles(t *testing.T) {
 
 	record, _ := moved.store.Procedures(stored, nil)
 	assert.Equal(t, []string{moved.path("hook.yaml")}, record.Procedures[0].Overlays)
-	assert.Equal(t, []string{moved.path("hook.yaml")}, moved.status().settingsFor("renew").Overlays)
+	assert.Equal(t, []string{moved.path("hook.yaml")}, moved.status().choiceFor("renew").First.Overlays)
 }
 
 func TestFirstRunThatStoredNothingIsFoundFromAMovedCheckout(t *testing.T) {
@@ -205,9 +204,9 @@ func TestOverlaysOfAFleetAreThoseOfTheLastCommand(t *testing.T) {
 	c.memory.Site = c.memory.Site.With(procedure.Procedure{
 		Playbook: "renew", Files: []procedure.File{{Path: "/fleet.yaml", ByFleet: true}, {Path: "/own.yaml"}},
 	})
-	assert.Equal(t, []string{"/fleet.yaml"}, c.proceduresAfter(nil).Fleet, "release 0.12.0 has only marked them")
+	assert.Equal(t, []string{"/fleet.yaml"}, c.proceduresAfter(nil, c.today()).Fleet, "release 0.12.0 has only marked them")
 	c.memory.Fleet = []string{}
-	assert.Empty(t, c.proceduresAfter(nil).Fleet, "the fleet no longer names any")
+	assert.Empty(t, c.proceduresAfter(nil, c.today()).Fleet, "the fleet no longer names any")
 }
 
 func TestSettingsWithWhichTheStatusAdvisesAPlaybook(t *testing.T) {
@@ -221,15 +220,13 @@ func TestSettingsWithWhichTheStatusAdvisesAPlaybook(t *testing.T) {
 		playbook string
 		hasHook  bool
 	}{
-		"a renewal has its own hook":           {record, advised{"renew": {}}, "renew", true},
-		"a check has none":                     {record, nil, "check", false},
-		"another playbook takes it":            {record, nil, "kubelets", true},
-		"the last command has found it to fit": {record, advised{"kubelets": hook}, "kubelets", true},
-		"the last command has found it unfit":  {record, advised{"kubelets": {}}, "kubelets", false},
-		"only a check has had it":              {recordOf(), advised{"renew": hook}, "renew", true},
+		"a renewal has its own hook": {record, advised{"renew": {}}, "renew", true},
+		"a check has none":           {record, nil, "check", false},
+		"another playbook takes it":  {record, nil, "kubelets", true},
+		"only a check has had it":    {recordOf(), advised{"renew": hook}, "renew", true},
 	} {
 		c := site.remembering(300, tc.record)
-		c.memory.Advised = tc.advised
-		assert.Equal(t, tc.hasHook, len(c.settingsFor(tc.playbook).Overlays) > 0, name)
+		c.memory.Advised, c.ByCheck = tc.advised, true
+		assert.Equal(t, tc.hasHook, len(c.choiceFor(tc.playbook).First.Overlays) > 0, name)
 	}
 }

@@ -41,6 +41,7 @@ func (c *Cluster) Recommend(
 	}
 	steps := c.choose(g, before, scope)
 	c.memory.Recommended, c.Next = recommendation{rep.Run.ID, steps, c.visit.hasCheck}, sentences(steps)
+	c.nextSteps = steps
 	return steps
 }
 

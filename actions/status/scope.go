@@ -31,11 +31,24 @@ func ScopeOf(in *engine.Invocation) advice.Scope {
 	return scope
 }
 
+// DefaultExchange is the default of --exchange, which an advised command does not have to name.
+const DefaultExchange = "certbook-exchange"
+
+// SettingsOf returns the settings with which a run was started.
+func SettingsOf(in *engine.Invocation) advice.Settings {
+	settings := ScopeOf(in).Settings(in.Identity())
+	if filepath.Base(in.Exchange) != DefaultExchange {
+		settings.Exchange = in.Exchange
+	}
+	return settings
+}
+
 // scope returns what a command needs to work on the cluster.
 func (c Cluster) scope() advice.Scope {
 	scope := ScopeOf(&engine.Invocation{HostChoice: c.memory.Choice, Inventory: c.Inventory, Root: c.Root})
 	scope.Cluster, scope.Access, scope.RunDir = c.Given, c.memory.Access, c.runDir
-	scope.Settings = c.settingsFor
+	scope.Settings = func(playbook string) advice.Settings { return c.choiceFor(playbook).First }
+	scope.Choice = c.choiceFor
 	return scope
 }
 
@@ -79,19 +92,8 @@ func (c *Cluster) Diagnose(circumstances diagnosis.Circumstances) {
 // keepScope stores what the status needs to build the advised commands again.
 func (c *Cluster) keepScope(scope advice.Scope) {
 	c.memory.NameFromFlag, c.memory.Access, c.memory.Without = scope.Cluster != "", scope.Access, scope.Without
-	advised := []string{advice.Renew}
-	if scope.SettingsFor(advice.Run(advice.Renew)).Copy != "" { // The variables of the copy may not fit a recovery.
-		advised = append(advised, advice.Recover)
-	}
-	for _, h := range c.Hosts {
-		for _, f := range h.Findings {
-			advised = union(advised, f.Advice.Playbook, f.Own.Playbook)
-		}
-	}
-	c.memory.Advised = map[string]procedure.Settings{}
-	for _, playbook := range slices.DeleteFunc(advised, func(name string) bool { return name == "" }) {
-		settings := scope.SettingsFor(advice.Run(playbook))
-		settings.Set = advice.Redacted(slices.DeleteFunc(settings.Set, threshold.IsSetBy))
-		c.memory.Advised[playbook] = procedure.Settings(settings)
-	}
+	c.typedScope = &scope
+	settings := scope.SettingsFor(advice.Run(advice.Renew))
+	settings.Set = advice.Redacted(slices.DeleteFunc(settings.Set, threshold.IsSetBy))
+	c.memory.Advised = map[string]procedure.Settings{advice.Renew: procedure.Settings(settings)}
 }

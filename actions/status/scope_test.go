@@ -30,9 +30,8 @@ func TestOnlyAFileThatIsBasedOnABuiltInPlaybookIsACopy(t *testing.T) {
 	}
 }
 
-func TestStatusKeepsTheSettingsOfEachAdvisedPlaybook(t *testing.T) {
+func TestStatusKeepsTheFlagsOfTheLastCommand(t *testing.T) {
 	c := newCheckout(t).remembering(300, recordOf())
-	c.Hosts[1].Findings = []engine.Finding{{Advice: advice.Run(advice.Kubelets), Own: advice.Run(advice.Extend)}, lost}
 	settings := advice.Settings{}
 	scope := advice.Scope{Cluster: "prod", Access: []string{"--ssh-config", "ssh"}, Without: "!m3"}
 	scope.Settings = func(string) advice.Settings {
@@ -42,12 +41,8 @@ func TestStatusKeepsTheSettingsOfEachAdvisedPlaybook(t *testing.T) {
 
 	c.keepScope(scope)
 	kept := procedure.Settings{Set: []string{"target=shop", "password=REDACTED"}}
-	assert.Equal(t, map[string]procedure.Settings{"renew": kept, "kubelets": kept, "extend-ca": kept}, c.memory.Advised)
+	assert.Equal(t, map[string]procedure.Settings{"renew": kept}, c.memory.Advised)
 	assert.True(t, c.memory.NameFromFlag)
 	assert.Equal(t, scope.Access, c.memory.Access)
 	assert.Equal(t, "!m3", c.memory.Without)
-
-	settings.Copy = "/site/my-renew.yaml"
-	c.keepScope(scope)
-	assert.Contains(t, c.memory.Advised, advice.Recover, "the variables of a copy may not fit a recovery")
 }

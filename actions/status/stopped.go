@@ -134,7 +134,7 @@ func (s Stopped) Next(scope advice.Scope) []advice.Advice {
 // loggedGoal returns the goal of an operation whose error only exists as a text.
 func (s Stopped) loggedGoal(scope advice.Scope) goal {
 	logged := ScopeOf(s.invocation())
-	scope.Hosts, scope.Settings = logged.Hosts, logged.Settings
+	scope.Hosts, scope.Settings, scope.Choice = logged.Hosts, logged.Settings, nil
 	g := s.goal(scope)
 	if byHand := s.undoByHand(); g.goesBack && !byHand.IsZero() {
 		g.finish = byHand

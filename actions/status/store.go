@@ -65,7 +65,7 @@ type commandLine struct {
 
 	Fleet []string `json:"fleet_overlays,omitzero"` // A fleet has given the last command these overlays.
 
-	// Advised has what the site's procedures and the last command come to for each playbook that this has advised.
+	// Advised has the settings with which the last command has advised a renewal, under the name of that playbook.
 	Advised map[string]procedure.Settings `json:"advised,omitempty"`
 
 	NameFromFlag bool `json:"name_from_flag,omitempty"` // The user has chosen the name with --cluster.
@@ -221,7 +221,7 @@ func read(name string) (Cluster, error) {
 	}
 	f.Cluster.memory = f.memory
 	waitsForCA := f.runHasWaited() && len(f.Site.Pending) == 0 // A gate would have left pending work.
-	f.Cluster.memory.Site = f.Site.Upgraded(inventories, waitsForCA, procedure.ReadFile)
+	f.Cluster.memory.Site = f.Site.Upgraded(inventories, waitsForCA)
 	return f.Cluster, nil
 }
 

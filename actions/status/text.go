@@ -14,7 +14,6 @@ import (
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/engine/report"
-	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -263,12 +262,11 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		}
 		line(label, l.Text(strings.TrimSpace(problem)))
 	}
-	for _, next := range c.Next {
+	for _, next := range c.nextWithChoice() {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Fix(display.Line(l.Text(next)), width, 16))
 	}
-	if unused := c.memory.Site.Unused(procedure.Settings{}, c.today()); len(unused) > 0 && len(c.memory.Site.Pending) == 0 {
-		line(l.Say("note"), l.Text(display.Message("the last renewal also had %s; if every renewal needs that, "+
-			"put it under vars: or overlays: in the inventory", display.Names(unused, 0))))
+	if note := c.noteOnMissingFiles(); note != "" {
+		line(l.Say("note"), l.Text(note))
 	}
 	if drop := c.commandToDrop(now); drop != "" {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("if retired"), 13),
@@ -310,20 +308,4 @@ func (c Cluster) clusterWarnings() (warnings []string) {
 		warnings = append(warnings, h.Cluster.Warnings...)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(warnings)))
-}
-
-// timerAdvice says how to install a timer that follows the procedure of the renewal.
-func (c Cluster) timerAdvice(l display.Language) string {
-	scope := c.readerScope()
-	settings := procedure.Settings(c.settingsFor(advice.Renew))
-	if c.today().Disk.AlwaysRenews(c.Inventory, settings) {
-		return l.Text(display.Message("This machine has no timer that renews certificates. None is suggested, because " +
-			"with your force, renew_before and validity it would renew every night."))
-	}
-	unfit := c.procedures().UnfitForTimer(settings)
-	if len(unfit) == 0 {
-		return scope.Text(l, display.Message(NoTimer))
-	}
-	return l.Text(display.Message("This machine has no timer that renews certificates. None is suggested, because it could not "+
-		"repeat %s. Put what is permanent into the inventory.", display.Names(unfit, most)))
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"certbook/internal/procedure"
+	"certbook/schema/display"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -29,10 +30,12 @@ func TestTimerIsSuggestedWithTheSitesHook(t *testing.T) {
 
 func TestNoTimerIsSuggestedThatWouldRenewEveryNight(t *testing.T) {
 	site := newCheckout(t)
-	site.write("prod.yaml", "version: 1\nvars: {force: true}\n")
-	site.save(site.remembering(300, recordOf()))
-	assert.Contains(t, site.textWithoutTimer(), "it would renew every night")
-	assert.NotContains(t, site.textWithoutTimer(), "install-timer")
+	c := site.remembering(300, recordOf())
+	c.load = func(string, procedure.Settings) (procedure.Outline, error) {
+		return procedure.Outline{Forces: true}, nil
+	}
+	assert.Contains(t, c.timerAdvice(display.English), "it would renew every night")
+	assert.NotContains(t, c.timerAdvice(display.English), "install-timer")
 }
 
 func TestNoTimerIsSuggestedWithATicket(t *testing.T) {
@@ -40,17 +43,19 @@ func TestNoTimerIsSuggestedWithATicket(t *testing.T) {
 	renewal := site.renewalWithHook()
 	renewal.Set, renewal.ForGates = []string{"target=CHG-1"}, []string{"target=CHG-1"}
 	site.save(site.remembering(300, procedure.Record{}.With(renewal)))
-	assert.Contains(t, site.textWithoutTimer(), "it could not repeat target=REDACTED")
+	assert.Contains(t, site.textWithoutTimer(), "in the inventory: target=REDACTED")
 	assert.NotContains(t, site.textWithoutTimer(), "install-timer")
 }
 
-func TestNoteNamesWhatTheLastRenewalHadBesides(t *testing.T) {
-	const note = "the last renewal also had --set validity=90d"
+func TestPersonGetsBothCommandsAndAScriptTheFirst(t *testing.T) {
 	site := newCheckout(t)
-	renewal := procedure.Procedure{Playbook: "renew", Settings: procedure.Settings{Set: []string{"validity=90d"}}}
-	site.save(site.remembering(300, recordOf().With(renewal)))
-	assert.Contains(t, site.textWithoutTimer(), note)
+	site.save(site.remembering(20, recordOf().With(site.renewalWithHook())))
+	const old, today = "certbook run renew -i prod.yaml -f hook.yaml", "certbook run renew -i prod.yaml\n"
+	assert.Regexp(t, `as remembered: `+old+`\n +next +or without hook.yaml \(your steps smoke\): `+today, site.textWithoutTimer())
+	assert.Equal(t, "renew the certificates that are due: "+old, site.short(site.status().Next...))
 
-	site.save(site.remembering(300, recordOf(pendingWork("kubelets")).With(renewal)))
-	assert.NotContains(t, site.textWithoutTimer(), note, "pending work has its own flags")
+	work := pendingWork("renew")
+	work.Settings = site.renewalWithHook().Settings
+	site.save(site.remembering(20, recordOf(work).With(site.renewalWithHook())))
+	assert.NotContains(t, site.textWithoutTimer(), "or without", "pending work keeps its one command")
 }

@@ -16,7 +16,7 @@ type Host struct {
 
 // Certificate has the dates of a certificate.
 type Certificate struct {
-	Name                string
+	Name, Path          string
 	NotBefore, NotAfter time.Time
 	BeginsWithCA        bool // kubeadm up to 1.30 gives each certificate the NotBefore of its CA.
 }
@@ -24,7 +24,7 @@ type Certificate struct {
 // issued returns when the certificate was signed. Its validity is a number of whole hours, and the rest is backdating.
 func (c Certificate) issued() time.Time {
 	if c.BeginsWithCA {
-		return c.NotAfter.Add(-usualValidity)
+		return c.NotAfter.Add(-kubeadmValidity)
 	}
 	return c.NotBefore.Add(c.NotAfter.Sub(c.NotBefore) % time.Hour)
 }
@@ -32,29 +32,46 @@ func (c Certificate) issued() time.Time {
 // Settled returns the record without the renewals that the hosts show to be done. If nothing is due on the whole
 // cluster, the last renewal is finished too.
 func (r Record) Settled(hosts map[string]Host, isNothingDue bool) Record {
-	r = r.Dismissing(func(w Work) bool {
-		onlyRenews := renews(w.Playbook) && len(without(w.Asks, "force=true")) == 0
-		return onlyRenews && !slices.ContainsFunc(w.Hosts, func(name string) bool { return w.isLeftOn(hosts[name]) })
-	})
-	r.Procedures = mapped(r.Procedures, func(p Procedure) Procedure {
+	r = r.Dismissing(func(w Work) bool { return w.isDoneOn(hosts) })
+	r.Procedures = slices.Clone(r.Procedures)
+	for i, p := range r.Procedures {
 		if isNothingDue && renews(p.Playbook) { // Pending work has a copy of its own ticket.
-			p.IsFinished, p.Waits = true, false
+			r.Procedures[i].IsFinished, r.Procedures[i].Waits = true, false
 		}
-		return p
-	})
+	}
 	return r
 }
 
-// isLeftOn reports whether a renewal may still have something to do on a host.
-func (w Work) isLeftOn(h Host) bool {
+// isDoneOn reports whether the dates of certificates show that the work is done. They can only show a renewal, and
+// only of those certificates that were read after it was requested.
+func (w Work) isDoneOn(hosts map[string]Host) bool {
+	onlyRenews := renews(w.Playbook) && len(without(w.Requests, forceRequest)) == 0
+	if !w.IsDescribed || !onlyRenews {
+		return false
+	}
 	stamp, _, _ := strings.Cut(w.Run, "-")
 	requested, _ := time.Parse("20060102T150405Z", stamp) // Each ID begins with its time.
-	isLeft := func(c Certificate) bool {
-		isChosen := len(w.Names) == 0 || slices.Contains(w.Names, c.Name)
-		isNewer := c.issued().After(requested) && c.issued().Before(h.Read.Add(time.Hour))
-		hasOtherValidity := w.Validity != 0 && c.NotAfter.Sub(c.issued()) != w.Validity
-		isWanted := len(w.Asks) > 0 || hasOtherValidity || c.NotAfter.Before(h.Read.Add(w.Before))
-		return isChosen && isWanted && !isNewer
+	var read []string
+	for _, name := range w.Hosts {
+		host := hosts[name]
+		if host.Read.Before(requested) {
+			return false
+		}
+		for _, c := range host.Certificates {
+			if w.wouldRenew(c, requested, host.Read) {
+				return false
+			}
+			read = append(read, c.Path)
+		}
 	}
-	return h.Read.Before(requested) || slices.ContainsFunc(h.Certificates, isLeft)
+	return containsAll(read, w.OtherCertificates)
+}
+
+// wouldRenew reports whether the work still has to renew a certificate that was read at some time.
+func (w Work) wouldRenew(c Certificate, requested, read time.Time) bool {
+	isChosen := len(w.Names) == 0 || slices.Contains(w.Names, c.Name)
+	isNewer := c.issued().After(requested) && c.issued().Before(read.Add(time.Hour))
+	hasOtherValidity := w.Validity != 0 && c.NotAfter.Sub(c.issued()) != w.Validity
+	isWanted := len(w.Requests) > 0 || hasOtherValidity || c.NotAfter.Before(read.Add(w.RenewBefore))
+	return isChosen && isWanted && !isNewer
 }

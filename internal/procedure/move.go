@@ -9,13 +9,12 @@ import (
 // Move finds the files of an earlier command from the inventory that is in use now, as in a new checkout.
 type Move struct {
 	From, To string // These are the two inventories.
-	Disk     Disk
 }
 
 // Find returns the file that is to the present inventory what an earlier file was to its own. If there is no such
 // file, it returns the earlier one.
 func (m Move) Find(file string) string {
-	if moved := m.counterpart(file); !m.Disk.lacks(moved) {
+	if moved := m.counterpart(file); !isMissing(moved) {
 		return moved
 	}
 	return file
@@ -24,9 +23,16 @@ func (m Move) Find(file string) string {
 // FindAll is [Move.Find] for several files.
 func (m Move) FindAll(files []string) []string { return mapped(files, m.Find) }
 
+func mapped[T any](list []T, change func(T) T) (changed []T) {
+	for _, item := range list {
+		changed = append(changed, change(item))
+	}
+	return changed
+}
+
 // counterpart returns where the file would be now. A built-in playbook, or a list of hosts, has no directory.
 func (m Move) counterpart(file string) string {
-	if len(except([]string{m.From, m.To, file}, filepath.IsAbs)) > 0 {
+	if !filepath.IsAbs(m.From) || !filepath.IsAbs(m.To) || !filepath.IsAbs(file) {
 		return file
 	}
 	relative, _ := filepath.Rel(filepath.Dir(m.From), file) // Both are absolute.
@@ -35,7 +41,7 @@ func (m Move) counterpart(file string) string {
 
 // findOwn is Find, except that one checkout never gets a file of another. It may have deleted its own.
 func (m Move) findOwn(file string) string {
-	isOtherCheckout := m.keepsName() && !m.Disk.lacks(m.From) && !isBeside(m.From, m.To)
+	isOtherCheckout := m.keepsName() && !isMissing(m.From) && !isBeside(m.From, m.To)
 	if isOtherCheckout && isBeside(m.From, file) {
 		return m.counterpart(file)
 	}
@@ -56,33 +62,35 @@ func (m Move) settings(s Settings) Settings {
 
 func (m Move) file(f File) File {
 	f.Path = m.findOwn(f.Path)
-	if isSameInventory := m.keepsName() && m.Disk.lacks(m.From); isSameInventory && f.Inventory == m.From {
+	if isSameInventory := m.keepsName() && isMissing(m.From); isSameInventory && f.Inventory == m.From {
 		f.Inventory = m.To
 	}
 	return f
 }
 
-// SeenFrom returns the record with its files as they are found from an inventory.
-func (r Record) SeenFrom(inventory string, disk Disk) Record {
-	if !filepath.IsAbs(inventory) {
-		return r
+// SeenFrom returns the record with its files as they are found from today's inventory, and with its work described.
+func (r Record) SeenFrom(today Today) Record {
+	if filepath.IsAbs(today.Inventory) {
+		r.Procedures = mapped(r.Procedures, func(p Procedure) Procedure {
+			move := Move{p.Inventory, today.Inventory}
+			p.Inventory, p.Settings, p.Files = move.To, move.settings(p.Settings), mapped(p.Files, move.file)
+			return p
+		})
 	}
-	r.Procedures = mapped(r.Procedures, func(p Procedure) Procedure {
-		move := Move{p.Inventory, inventory, disk}
-		p.Inventory, p.Settings, p.Files = inventory, move.settings(p.Settings), mapped(p.Files, move.file)
-		return p
-	})
 	r.Pending = mapped(r.Pending, func(w Work) Work {
-		move := Move{w.Inventory, inventory, disk}
-		w.Inventory, w.Settings, w.Playbook = inventory, move.settings(w.Settings), move.Find(w.Playbook)
-		return w
+		move := Move{w.Inventory, today.Inventory}
+		w.Settings, w.Playbook = move.settings(w.Settings), move.Find(w.Playbook)
+		if filepath.IsAbs(move.To) {
+			w.Inventory = move.To
+		}
+		return w.Described(today)
 	})
 	return r
 }
 
 // Upgraded returns a stored record with what release 0.12.0 has not stored. inventories are all that have led to the
 // cluster, the present one first. waits is set if its last run waits for an external CA.
-func (r Record) Upgraded(inventories []string, waits bool, disk Disk) Record {
+func (r Record) Upgraded(inventories []string, waits bool) Record {
 	inventoryOf := func(s Settings) string {
 		hasFiles := func(inventory string) bool {
 			return slices.ContainsFunc(s.Paths(), func(file string) bool { return isBeside(inventory, file) })
@@ -97,10 +105,10 @@ func (r Record) Upgraded(inventories []string, waits bool, disk Disk) Record {
 		return p
 	})
 	r.Pending = mapped(r.Pending, func(w Work) Work {
-		if w.Before != 0 {
-			return w
+		if w.RenewBefore == 0 && !w.IsDescribed {
+			w.Inventory = inventoryOf(w.Settings)
 		}
-		return w.Described(inventoryOf(w.Settings), disk)
+		return w
 	})
 	return r
 }

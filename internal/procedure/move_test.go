@@ -2,7 +2,6 @@ package procedure
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -11,57 +10,57 @@ import (
 )
 
 func TestOnlyARegularFileExistsForALaterCommand(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "site.yaml"), []byte("text"), 0o600))
-	content, exists := ReadFile(filepath.Join(dir, "site.yaml"))
-	assert.True(t, exists)
-	assert.Equal(t, "text", content)
-	assert.True(t, Disk(ReadFile).lacks(dir))
-	assert.True(t, Disk(ReadFile).lacks(filepath.Join(dir, "gone.yaml")))
+	dir := newSite(t)
+	assert.False(t, isMissing(dir+"/window"))
+	assert.True(t, isMissing(dir))
+	assert.True(t, isMissing(dir+"/gone"))
 }
 
 func TestMoveKeepsAFileWithoutACounterpart(t *testing.T) {
-	move := Move{From: "/a/inventory", To: "/b/inventory", Disk: site("/b", "", "/b/smoke").Disk}
-	assert.Equal(t, []string{"/b/sub/window", "/a/smoke", "copy"}, move.FindAll([]string{"/a/sub/window", "/a/smoke", "copy"}))
+	a, b := newSite(t), newSite(t)
+	require.NoError(t, os.Remove(b+"/smoke"))
+	move := Move{From: a + "/inventory", To: b + "/inventory"}
+	assert.Equal(t, []string{b + "/window", a + "/smoke", "copy"}, move.FindAll([]string{a + "/window", a + "/smoke", "copy"}))
 	move.To = "m1,m2"
-	assert.Equal(t, "/a/window", move.Find("/a/window"))
+	assert.Equal(t, a+"/window", move.Find(a+"/window"))
 }
 
 func TestWholeRecordIsSeenFromTheNewCheckout(t *testing.T) {
 	in := func(dir string) Record {
-		const line = "copy window url.vars"
-		w := Work{Playbook: dir + "/copy", Inventory: dir + "/inventory", Settings: flags(dir, line)}
-		return Record{Procedures: []Procedure{renewal(dir, line)}, Pending: []Work{w}}
+		w := Work{Playbook: dir + "/copy", Inventory: dir + "/inventory", Settings: flags(dir, "long")}
+		return Record{Procedures: []Procedure{renewal(dir, "long")}, Pending: []Work{w}}
 	}
-	disk := site("/b", "").Disk
-	assert.Equal(t, in("/b"), in("/a").SeenFrom("/b/inventory", disk))
-	assert.Equal(t, in("/a"), in("/a").SeenFrom("m1,m2", disk))
+	a, b := newSite(t), newSite(t)
+	assert.Equal(t, in(b), in(a).SeenFrom(Today{Inventory: b + "/inventory"}))
+	assert.Equal(t, in(a), in(a).SeenFrom(Today{Inventory: "m1,m2"}))
 }
 
 func TestOnlyAFileOfAnotherCheckoutIsNeverUsed(t *testing.T) {
+	a, b := newSite(t), newSite(t)
 	for name, c := range map[string]struct{ inventory, file, want string }{
-		"another checkout":           {"/b/inventory", "/a/lost", "/b/lost"},
-		"another name":               {"/b/staging", "/a/lost", "/a/lost"},
-		"a file outside of checkout": {"/b/c/inventory", "/ab/lost", "/ab/lost"},
+		"another checkout":           {b + "/inventory", a + "/lost", b + "/lost"},
+		"another name":               {b + "/staging", a + "/lost", a + "/lost"},
+		"a file outside of checkout": {b + "/c/inventory", a + "b/lost", a + "b/lost"},
 	} {
-		move := Move{From: "/a/inventory", To: c.inventory, Disk: site("/a", "").Disk}
-		assert.Equal(t, c.want, move.findOwn(c.file), name)
+		assert.Equal(t, c.want, Move{From: a + "/inventory", To: c.inventory}.findOwn(c.file), name)
 	}
 }
 
 func TestOverlayOfAnotherInventoryIsStillAdvised(t *testing.T) {
-	p := renewal("/a", "window")
-	p.Settings, p.Files[0].Inventory = Settings{}, "/a/inventory"
+	a, b := newSite(t), newSite(t)
+	p := renewal(a, "window")
+	p.Settings, p.Files[0].Inventory = Settings{}, a+"/inventory"
 	advised := func(today Today) []string {
-		return recordOf(p).SeenFrom(today.Inventory, today.Disk).Advise("renew", Settings{}, today).Paths()
+		return recordOf(p).SeenFrom(today).Choose("renew", Settings{}, today).First.Overlays
 	}
-	assert.Equal(t, []string{"/b/window"}, advised(site("/b", "")))
-	assert.Empty(t, advised(site("/a", "")), "the same inventory has dropped it")
-	assert.Empty(t, advised(site("/b", "", "/a/inventory")), "the same inventory has moved, and has dropped it")
+	assert.Equal(t, []string{b + "/window"}, advised(todayIn(b)))
+	assert.Empty(t, advised(todayIn(a)), "the same inventory has dropped it")
+	require.NoError(t, os.Remove(a+"/inventory"))
+	assert.Empty(t, advised(todayIn(b)), "the same inventory has moved, and has dropped it")
 }
 
 func TestOlderRecordIsCompleted(t *testing.T) {
-	inventories, disk := []string{"/a/inventory", "/b/inventory"}, site("/a", "").Disk
+	inventories := []string{"/a/inventory", "/b/inventory"}
 	ofOther, withTicket := flags("/b", "window force=true"), Settings{Outdated: []string{"change=1"}}
 	for name, c := range map[string]struct{ stored, want Procedure }{
 		"its files show its inventory": {Procedure{Settings: ofOther}, Procedure{Settings: ofOther, Inventory: "/b/inventory", Waits: true}},
@@ -73,12 +72,11 @@ func TestOlderRecordIsCompleted(t *testing.T) {
 			Procedure{Settings: withTicket, Inventory: "/c/inventory", IsFinished: true},
 		},
 	} {
-		assert.Equal(t, recordOf(c.want), recordOf(c.stored).Upgraded(inventories, true, disk), name)
+		assert.Equal(t, recordOf(c.want), recordOf(c.stored).Upgraded(inventories, true), name)
 	}
 
-	described := Work{Before: time.Hour}
-	upgraded := pending(Work{Settings: ofOther}, described).Upgraded(inventories, false, disk).Pending
+	described := Work{RenewBefore: time.Hour}
+	upgraded := pending(Work{Settings: ofOther}, described).Upgraded(inventories, false).Pending
 	assert.Equal(t, "/b/inventory", upgraded[0].Inventory)
-	assert.Equal(t, []string{"force=true"}, upgraded[0].Asks)
 	assert.Equal(t, described, upgraded[1])
 }

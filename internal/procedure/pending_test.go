@@ -30,8 +30,11 @@ func failed(w Work) Work {
 	return w
 }
 
-func hostsLeft(r Record) [][]string {
-	return mapped(r.Pending, func(w Work) []string { return w.Hosts })
+func hostsLeft(r Record) (hosts [][]string) {
+	for _, w := range r.Pending {
+		hosts = append(hosts, w.Hosts)
+	}
+	return hosts
 }
 
 func TestRunWithALimitLeavesTheWorkOfOtherHosts(t *testing.T) {
@@ -81,7 +84,7 @@ func TestWhichRunFinishesPendingWork(t *testing.T) {
 
 func TestIdleTimerNeedsTheVariablesOfPendingWork(t *testing.T) {
 	wider := work("include_workers=true")
-	wider.Widens = wider.Set
+	wider.BuiltInSet = wider.Set
 	assert.Len(t, pending(wider).Finishing(work(""), true).Pending, 1)
 	assert.Empty(t, pending(wider).Finishing(work("include_workers=true"), true).Pending)
 	assert.Len(t, pending(wider).Postponing(work(""), true).Pending, 2)
@@ -106,14 +109,18 @@ func TestMovedPlaybookFinishesItsWork(t *testing.T) {
 }
 
 func TestWorkIsDescribedByItsVariables(t *testing.T) {
-	today := site("/a", "vars: {renew_before: 1w2d, add_sans: [always]}")
-	w := Work{Settings: flags("/a", "long names=[apiserver] remove_sans=old")}.Described(today.Inventory, today.Disk)
-	assert.Equal(t, today.Inventory, w.Inventory)
-	assert.Equal(t, 9*oneDay, w.Before)
+	dir := newSite(t)
+	stored := Work{Playbook: "renew", Settings: flags(dir, "long now names=[apiserver] renew_before=9d"), Hosts: []string{"m1"}}
+	w := stored.Described(todayIn(dir))
+	assert.Equal(t, 9*oneDay, w.RenewBefore)
 	assert.Equal(t, 5*365*oneDay, w.Validity)
 	assert.Equal(t, []string{"apiserver"}, w.Names)
-	assert.Equal(t, []string{"remove_sans=[old]"}, w.Asks, "every run adds the names of the inventory")
+	assert.Equal(t, []string{"force=true"}, w.Requests)
 	assert.Empty(t, work("names=[all]").Names)
+
+	hosts := map[string]Host{"m1": {Read: time.Now()}}
+	assert.Empty(t, pending(w).Settled(hosts, false).Pending)
+	assert.Len(t, pending(stored.Described(Today{})).Settled(hosts, false).Pending, 1, "nobody knows what it was to do")
 }
 
 func TestOnlyAPlainRenewalFollowsFromFindings(t *testing.T) {
@@ -122,22 +129,24 @@ func TestOnlyAPlainRenewalFollowsFromFindings(t *testing.T) {
 	}
 	assert.False(t, Work{Playbook: "extend-ca"}.IsRoutine())
 	assert.False(t, work("force=true").FollowsFromFindings())
-	wider := Work{Playbook: "renew", Widens: []string{"include_workers=true"}}
+	wider := Work{Playbook: "renew", BuiltInSet: []string{"include_workers=true"}}
 	assert.True(t, wider.IsRoutine())
 	assert.False(t, wider.FollowsFromFindings())
 }
 
 func TestRepeatedWorkLeavesOutWhatIsGone(t *testing.T) {
-	w := work("window smoke url=x force=true")
-	settings, gone := w.Repeated(site("/a", ""))
-	assert.Equal(t, "window smoke url=x force=true", shown(settings.Paths(), settings.Set, gone))
+	dir := newSite(t)
+	w := Work{Playbook: "renew", Settings: flags(dir, "window smoke url=x force=true")}
+	settings, gone := w.Repeated(todayIn(dir))
+	assert.Equal(t, "window smoke url=x force=true", shown(dir, settings.Parts(), gone))
 
-	settings, gone = w.Repeated(site("/a", "", "/a/smoke"))
-	assert.Equal(t, "window force=true", shown(settings.Paths(), settings.Set))
-	assert.Equal(t, "smoke", shown(gone))
+	require.NoError(t, os.Remove(dir+"/smoke"))
+	settings, gone = w.Repeated(todayIn(dir))
+	assert.Equal(t, "window force=true", shown(dir, settings.Parts()))
+	assert.Equal(t, "smoke", shown(dir, gone))
 
-	settings, _ = ofPlaybook("/a/copy", work("token=REDACTED")).Repeated(site("/a", ""))
-	assert.Equal(t, "/a/copy", settings.Copy)
+	settings, _ = ofPlaybook(dir+"/copy", work("token=REDACTED")).Repeated(todayIn(dir))
+	assert.Equal(t, dir+"/copy", settings.Copy)
 	assert.Equal(t, []string{"token=REDACTED"}, settings.Outdated)
 }
 

@@ -1,87 +1,97 @@
 package procedure
 
 import (
+	"errors"
+	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/schema"
 )
 
-// files has the documents of a site by their names.
-var files = map[string]string{
-	"inventory": "{version: 1}",
-	"window":    inserting("{id: window, action: maintenance-window, with: {open: [sun]}}", ""),
-	"twin":      inserting(`{action: maintenance-window, id: window, with: {open: ["sun"]}}`, ""),
-	"staging":   inserting("{id: window, action: maintenance-window, with: {open: [mon-sun]}}", ""),
-	"zoned":     inserting(`{id: window, action: maintenance-window, when: vars.change == "", with: {zone: "${vars.zone}"}}`, ""),
-	"freeze":    inserting("{id: freeze, action: postpone, when: vars.frozen}", "vars: {frozen: true}"),
-	"ticket":    inserting("{id: ticket, action: assert, with: {that: vars.change, attention: true}}", ""),
-	"smoke":     inserting("{id: smoke, action: run-command, with: {argv: [vars.url, vars.stage, vars.validity]}}", ""),
-	"mixed":     inserting("{id: chat, action: print}", "steps: [{id: window, off: incident}]"),
-	"forcing":   inserting("{id: tell, action: print}", "vars: {force: True}"),
-	"incident":  "{version: 1, steps: [{id: gate, off: incident}, {id: window, off: incident}]}",
-	"script":    "{version: 1, steps: [{id: restart, action: run-command}]}",
-	"archive":   "{version: 1, vars: {keep_for: 0}}",
-	"narrow":    "{version: 1, steps: [{id: window, with: {open: [sat]}}]}",
-	"patient":   "{version: 1, steps: [{id: gate, timeout: 1h}]}",
-	"thaw":      "{version: 1, vars: {frozen: false}}",
-	"long":      "{version: 1, vars: {validity: 5y}}",
-	"copy":      "{version: 1, vars: {force: {default: false}}}",
-	"hasty":     "{version: 1, vars: {force: {default: true}}}",
-
-	"now.vars":    "force: true",
-	"url.vars":    "url: x",
-	"both.vars":   "{url: x, validity: 5y}",
-	"change.vars": "change: CHG1",
+// contents says what the files of a site do: +ID adds a step, -ID turns one off, and NAME=VALUE sets a variable.
+var contents = map[string]string{
+	"inventory": "", "window": "+window", "staging": "+window", "smoke": "+smoke", "incident": "-gate", "copy": "",
+	"long": "validity=5y", "now": "force=true", "services": "other_certificates=/tls.crt", "broken": "",
 }
 
-func inserting(step, more string) string {
-	return "{version: 1, insert: [{at: before_run, steps: [" + step + "]}], " + more + "}"
-}
-
-// site returns a day on which each directory has all files but some, and the inventory has some more keys.
-func site(dir, inventory string, gone ...string) Today {
-	disk := func(path string) (string, bool) {
-		text, exists := files[filepath.Base(path)]
-		if slices.Contains(gone, path) {
-			return "", false
-		}
-		if path == dir+"/inventory" {
-			text = "{version: 1, " + inventory + "}"
-		}
-		return text, exists
+// newSite returns a directory with the files of contents.
+func newSite(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	for name := range contents {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
-	return Today{Disk: disk, Inventory: dir + "/inventory", Fit: func(_ string, p Procedure) Settings { return p.Settings }}
+	return dir
 }
 
-// flags returns the settings in a line such as "window now.vars url=x".
+// flags returns the settings in a line such as "window url=x".
 func flags(dir, line string) (s Settings) {
 	for word := range strings.FieldsSeq(line) {
-		switch {
-		case strings.Contains(word, "="):
+		if strings.Contains(word, "=") {
 			s.Set = append(s.Set, word)
-		case strings.HasSuffix(word, ".vars"):
-			s.Vars = append(s.Vars, dir+"/"+word)
-		case word == "copy", word == "hasty":
-			s.Copy = dir + "/" + word
-		default:
-			s.Overlays = append(s.Overlays, dir+"/"+word)
+		} else {
+			s.Overlays = append(s.Overlays, filepath.Join(dir, word))
 		}
 	}
 	return s
 }
 
-// shown is the reverse of flags in the directory /a.
-func shown(lists ...[]string) string {
-	return strings.ReplaceAll(strings.Join(slices.Concat(lists...), " "), "/a/", "")
+// shown is the reverse of flags.
+func shown(dir string, lists ...[]string) string {
+	return strings.ReplaceAll(strings.Join(slices.Concat(lists...), " "), dir+"/", "")
+}
+
+func todayIn(dir string) Today { return Today{Inventory: dir + "/inventory", Loader: outlineOf} }
+
+// outlineOf stands in for the loader of a run. The step smoke reads url, and a gate reads change.
+func outlineOf(_ string, s Settings) (Outline, error) {
+	o := Outline{KnowsConditions: true, Steps: []Step{{ID: "gate", Action: "health-gate"}}}
+	o.Variables = map[string]Variable{"renew_before": {Value: "30d", IsDefault: true}, "validity": {IsDefault: true}, "force": {IsDefault: true}}
+	assign := func(assignment, source string) {
+		name, value, _ := strings.Cut(assignment, "=")
+		o.Variables[name] = Variable{Value: value, Source: source, IsOfSite: name == "url" || name == "change", MayBeTicket: name == "change"}
+	}
+	for _, path := range s.Overlays {
+		file := File{Path: path, Name: filepath.Base(path)}
+		switch content := contents[file.Name]; {
+		case file.Name == "broken":
+			return Outline{}, errors.New("it is no overlay")
+		case strings.HasPrefix(content, "+"):
+			file.Steps = []Step{{ID: content[1:], At: "after_host", File: path, Definition: file.Name}}
+		case strings.HasPrefix(content, "-"):
+			file.Changes, o.Steps[0].IsOff, o.Steps[0].IsDisabled = []string{"gate"}, true, true
+		case content != "":
+			file.Sets = []string{NameIn(content)}
+			assign(content, path)
+		}
+		o.Files, o.Steps = append(o.Files, file), append(o.Steps, file.Steps...)
+	}
+	for _, assignment := range s.Set {
+		assign(assignment, FromSet)
+	}
+	if o.step("smoke").ID == "" {
+		maps.DeleteFunc(o.Variables, func(name string, _ Variable) bool { return name == "url" })
+	}
+	duration := func(name string) time.Duration {
+		parsed, _ := schema.ParseDuration(o.Variables[name].Value)
+		return parsed.Std()
+	}
+	o.Forces, o.RenewBefore, o.Validity = o.Variables["force"].Value == "true", duration("renew_before"), duration("validity")
+	o.Names, o.OtherCertificates = wordsOf(o.Variables["names"].Value), wordsOf(o.Variables["other_certificates"].Value)
+	return o, nil
 }
 
 // renewal returns the procedure of a finished renewal.
 func renewal(dir, line string) Procedure {
-	p := Procedure{Playbook: "renew", Inventory: dir + "/inventory", Settings: flags(dir, line), IsFinished: true}
-	p.ForGates = only(p.Set, among([]string{"change=CHG1", "frozen=false", "zone=UTC"}))
-	for _, path := range p.Overlays {
-		steps := mapped(site(dir, "").Disk.document(path).addedSteps(), func(s writtenStep) Step { return Step{ID: s.ID, At: "before_run"} })
-		p.Files = append(p.Files, File{Path: path, Name: filepath.Base(path), Steps: steps})
-	}
-	return p
+	outline, _ := outlineOf("renew", flags(dir, line))
+	return Procedure{Playbook: "renew", Inventory: dir + "/inventory", Settings: flags(dir, line), Files: outline.Files, IsFinished: true}
 }
+
+func recordOf(list ...Procedure) Record { return Record{Procedures: list} }

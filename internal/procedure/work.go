@@ -18,44 +18,61 @@ type Work struct {
 	Limit string   `json:"limit,omitempty"`
 	Hosts []string `json:"hosts,omitempty"` // It is still to be done on these.
 
-	Asks   []string `json:"asks,omitempty"`   // These assignments ask for a change that is not due, such as add_sans.
-	Widens []string `json:"widens,omitempty"` // Without these assignments, a timer may find nothing due.
+	// BuiltInSet has the assignments to Certbook's own variables that last for the cluster, such as include_workers=true.
+	// A timer without them may find nothing due.
+	BuiltInSet []string `json:"widens,omitempty"`
 
-	// These are its values of renew_before, validity and names.
-	Before   time.Duration `json:"before,omitempty"`
-	Validity time.Duration `json:"validity,omitempty"`
-	Names    []string      `json:"names,omitempty"`
+	// [Work.Described] sets these from the documents. Releases up to 0.13.0 have stored only some of them.
+	IsDescribed       bool          `json:"described,omitempty"`
+	Requests          []string      `json:"asks,omitempty"` // These assignments ask for a change that is not due, such as add_sans.
+	RenewBefore       time.Duration `json:"before,omitempty"`
+	Validity          time.Duration `json:"validity,omitempty"`
+	Names             []string      `json:"names,omitempty"`
+	OtherCertificates []string      `json:"other_certificates,omitempty"` // These are the files of the site's own services.
 
 	Run       string `json:"run,omitempty"` // It is the ID of the run, which may have no log.
 	HasFailed bool   `json:"failed,omitempty"`
 }
 
-// Described returns the work with what its variables ask for, wherever they are written.
-func (w Work) Described(inventory string, disk Disk) Work {
-	vars := disk.variablesWith(inventory, w.Settings)
-	w.Inventory = inventory
-	w.Asks = disk.variablesWith("", w.Settings).asks() // Every run does what the inventory asks for.
-	w.Before, w.Validity, w.Names = vars.threshold(), vars.duration("validity"), without(vars.list("names"), "all")
+const forceRequest = "force=true"
+
+// Described returns the work with what its variables ask for, wherever they are written. It stays as it is if its
+// documents cannot be loaded.
+func (w Work) Described(today Today) Work {
+	if w.IsDescribed {
+		return w
+	}
+	settings, missing := today.Existing(w.Playbook, w.Settings)
+	if len(missing) > 0 && w.RenewBefore != 0 { // What was stored is all that is known of those files.
+		w.IsDescribed = !slices.Contains(w.Set, "restart_all=true")
+		return w
+	}
+	outline, err := today.Load(w.Playbook, settings)
+	if err != nil {
+		return w
+	}
+	w.IsDescribed, w.Requests = true, outline.requests(settings)
+	w.RenewBefore, w.Validity = outline.RenewBefore, outline.Validity
+	w.Names, w.OtherCertificates = without(outline.Names, "all"), outline.OtherCertificates
 	return w
 }
 
 // Repeated returns the settings of the command that finishes the work, and the files that it has lost.
-func (w Work) Repeated(today Today) (_ Settings, gone []string) {
+func (w Work) Repeated(today Today) (_ Settings, missing []string) {
 	s := w.Settings
 	if strings.Contains(w.Playbook, "/") { // The command names the user's own playbook where it is now.
 		s.Copy = w.Playbook
 	}
-	if gone = only(s.Paths(), today.Disk.lacks); len(gone) > 0 {
-		s = today.dropping(s, gone...)
-	}
-	return today.hidingTickets(Procedure{Settings: s}), gone
+	s, missing = today.Existing(w.Playbook, s)
+	s.Outdated = s.Redacted()
+	return s, missing
 }
 
 // IsRoutine reports whether the work only renews or restores what a check finds due or damaged.
-func (w Work) IsRoutine() bool { return renews(w.Playbook) && len(w.Asks) == 0 }
+func (w Work) IsRoutine() bool { return renews(w.Playbook) && len(w.Requests) == 0 }
 
 // FollowsFromFindings reports whether a plain check shows all that the work was to do.
-func (w Work) FollowsFromFindings() bool { return w.IsRoutine() && len(w.Widens) == 0 }
+func (w Work) FollowsFromFindings() bool { return w.IsRoutine() && len(w.BuiltInSet) == 0 }
 
 func renews(playbook string) bool {
 	return slices.Contains([]string{"renew", "recover", "restore-ca", "classic"}, playbook)
@@ -63,23 +80,37 @@ func renews(playbook string) bool {
 
 // includes reports whether the work does on its hosts all that an earlier one was to do.
 func (w Work) includes(earlier Work) bool {
-	isLacked := func(asked string) bool {
-		if earlier.HasFailed { // Its value may have been the mistake.
-			return !hasVariable(w.Asks, asked)
-		}
-		return !slices.ContainsFunc(w.Asks, func(own string) bool { return len(without(wordsOf(asked), wordsOf(own)...)) == 0 })
-	}
-	wasMoved := w.Name == earlier.Name && strings.Contains(earlier.Playbook, ".") && Disk(ReadFile).lacks(earlier.Playbook)
-	isSamePlaybook := w.Playbook == earlier.Playbook || wasMoved
-	if w.Before < earlier.Before && len(w.Asks) == 0 { // Only the hosts can tell whether it has renewed enough.
+	wasMoved := w.Name == earlier.Name && strings.Contains(earlier.Playbook, ".") && isMissing(earlier.Playbook)
+	if w.Playbook != earlier.Playbook && !wasMoved {
 		return false
 	}
-	return isSamePlaybook && !slices.ContainsFunc(earlier.Asks, isLacked)
+	renewsAll := slices.Contains(w.Requests, forceRequest)
+	if w.RenewBefore < earlier.RenewBefore && !renewsAll { // Only the hosts can tell whether it has renewed enough.
+		return false
+	}
+	for _, request := range earlier.Requests {
+		if !w.fulfils(request, earlier.HasFailed) {
+			return false
+		}
+	}
+	return containsAll(w.OtherCertificates, earlier.OtherCertificates)
 }
 
-// seesAllOf reports whether the work has the files and variables that may have made an earlier one due.
-func (w Work) seesAllOf(earlier Work) bool {
-	return len(without(earlier.Paths(), w.Paths()...))+len(without(earlier.Widens, w.Set...)) == 0
+// fulfils reports whether the work has a request with all values of an earlier one. After a failure any value will do,
+// because the earlier one may have been the mistake.
+func (w Work) fulfils(request string, hasFailed bool) bool {
+	own := assignmentOf(NameIn(request), w.Requests)
+	return own != "" && (hasFailed || containsAll(wordsOf(own), wordsOf(request)))
+}
+
+// wordsOf returns the name and the values in an assignment such as add_sans=[a, "b"].
+func wordsOf(assignment string) []string {
+	return strings.FieldsFunc(assignment, func(c rune) bool { return strings.ContainsRune(`=[], "'`, c) })
+}
+
+// hasSettingsOf reports whether the work has the files and variables that may have made an earlier one due.
+func (w Work) hasSettingsOf(earlier Work) bool {
+	return containsAll(w.Paths(), earlier.Paths()) && containsAll(w.Set, earlier.BuiltInSet)
 }
 
 // Finishing returns the record after a run that has succeeded, and was not held back. If it is a timer that has found
@@ -87,13 +118,14 @@ func (w Work) seesAllOf(earlier Work) bool {
 func (r Record) Finishing(done Work, isIdleTimer bool) Record {
 	var left []Work
 	for _, pending := range r.Pending {
-		if done.includes(pending) && (!isIdleTimer || done.seesAllOf(pending)) {
+		isDone := done.includes(pending) && (!isIdleTimer || done.hasSettingsOf(pending))
+		if isDone {
 			pending.Hosts = without(pending.Hosts, done.Hosts...)
-			if done.Limit == "" || len(pending.Hosts) == 0 {
-				continue
-			}
 		}
-		left = append(left, pending)
+		isDoneEverywhere := isDone && (done.Limit == "" || len(pending.Hosts) == 0)
+		if !isDoneEverywhere {
+			left = append(left, pending)
+		}
 	}
 	r.Pending = left
 	return r

@@ -8,8 +8,15 @@ import (
 )
 
 func work(line string) Work {
-	w := Work{Playbook: "renew", Settings: flags("/a", line), Hosts: []string{"m1", "m2"}, Run: "20260101T000000Z-000000"}
-	return w.Described("/a/inventory", site("/a", "").Disk)
+	w := Work{Playbook: "renew", Settings: flags("", line), Hosts: []string{"m1", "m2"}, Run: "20260101T000000Z-000000"}
+	overlays := w.Overlays
+	for _, file := range overlays { // The files do not exist, so what they set is typed instead.
+		w.Set = append(w.Set, contents[file])
+	}
+	w.Overlays = nil
+	w = w.Described(Today{Loader: outlineOf})
+	w.Overlays = overlays
+	return w
 }
 
 func TestHostsDecideWhatIsPending(t *testing.T) {
@@ -25,15 +32,18 @@ func TestHostsDecideWhatIsPending(t *testing.T) {
 		{"renew_before=90d", -300 * day, false},
 		{"renew_before=400d", time.Second, true},
 		{"long", -day, false},
-		{"force=True", -time.Second, false},
-		{"now.vars", -time.Second, false},
+		{"force=true", -time.Second, false},
+		{"now", -time.Second, false},
 		{"force=true", time.Second, true},
 		{"force=true names=[admin.conf]", -day, true},
 		{"add_sans=[a]", time.Second, false},
+		{"restart_all=true", time.Second, false},
+		{"services", time.Second, false},
+		{"other_certificates=/apiserver.crt", time.Second, true},
 	} {
 		signed := requested.Add(c.signed)
 		for _, backdated := range []time.Duration{0, 5 * time.Minute, 900 * day} {
-			cert := Certificate{"apiserver", signed.Add(-backdated), signed.Add(365 * day), backdated > day}
+			cert := Certificate{"apiserver", "/apiserver.crt", signed.Add(-backdated), signed.Add(365 * day), backdated > day}
 			host, record := Host{requested.Add(day), []Certificate{cert}}, Record{Pending: []Work{work(c.line)}}
 			assert.Equal(t, c.isDone, len(record.Settled(map[string]Host{"m1": host, "m2": host}, false).Pending) == 0, "%+v %v", c, backdated)
 			assert.Len(t, record.Settled(map[string]Host{"m1": host}, false).Pending, 1, "m2 was not read")
@@ -46,9 +56,12 @@ func TestRunFinishesOnlyItsOwnWork(t *testing.T) {
 		pending, done string
 		left          int
 	}{
-		{"force=True", "", 1},
-		{"now.vars", "force=true", 0},
+		{"force=true", "", 1},
+		{"now", "force=true", 0},
 		{"renew_before=90d", "", 1},
+		{"restart_all=true", "force=true", 1},
+		{"services", "", 1},
+		{"services", "services", 0},
 		{"add_sans=[a]", `add_sans=[b,"a"]`, 0},
 		{"add_sans=[a]", "add_sans=[b]", 1},
 	} {

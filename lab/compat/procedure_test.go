@@ -11,23 +11,25 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestStoredProcedure has a release that remembers all flags. Today's advice takes the site's steps, and names the rest.
+// TestStoredProcedure has a release that has stored a command without its date. Today's advice repeats it whole.
 func TestStoredProcedure(t *testing.T) {
 	eachReleaseSince(t, "0.12.0", func(u *upgrade) {
 		u.masters("--try")
 		u.write("window.yaml", "{version: 1, insert: [{at: before_run, steps: [{id: window, action: assert, with: {that: true}}]}]}")
 		u.write("incident.yaml", "{version: 1, steps: [{id: backup_kubernetes, off: incident}]}")
 		u.want(0, u.old, "run --yes -f incident.yaml --set keep_backups=3"+inWindow)
-		require.Regexp(u, `install-timer .*incident.yaml .*keep_backups=3`, u.want(0, u.old, "status").stdout)
 
 		u.alike("status")
 		status := u.want(0, u.now, "status").stdout
-		require.Regexp(u, `install-timer -i \S+ -f \S+window.yaml'`, status)
-		require.Regexp(u, `also had \S+incident.yaml, --set keep_backups`, status)
+		require.NotContains(u, status, "install-timer")
+		require.Regexp(u, `in the inventory: \S+incident.yaml, keep_backups=3`, status)
+		require.Regexp(u, `Renew as remembered:\n +certbook run .*incident.yaml -f \S+window.yaml --set keep_backups=3.*\n`+
+			`or without incident.yaml \(turns off backup_kubernetes\), window.yaml \(your steps window\) and keep_backups:`,
+			u.want(3, u.now, "check --warn 400d"+hosts).stdout)
 
 		u.write("new/inventory.yaml", read(u, u.dir, "inventory.yaml"))
 		u.write("new/window.yaml", read(u, u.dir, "window.yaml"))
-		require.Regexp(u, `to run with those steps: .* -i \S+ -f \S+new/window.yaml\n`,
+		require.Regexp(u, `to run with those steps: .* -i \S+ -f \S+new/window.yaml --set keep_backups=3\n`,
 			u.run(u.now, "plan --set force=true -i new/inventory.yaml").stderr)
 	})
 }
@@ -48,6 +50,19 @@ func TestStoredPendingWork(t *testing.T) {
 		u.want(0, u.now, "run --yes --run-dir colleague --set force=true"+hosts)
 		u.want(0, u.now, "check"+hosts)
 		u.want(0, u.now, "status")
+	})
+}
+
+// TestStoredPendingRestart has a request that the release has not stored as one. New certificates do not end it.
+func TestStoredPendingRestart(t *testing.T) {
+	eachReleaseSince(t, "0.12.0", func(u *upgrade) {
+		u.masters("--try")
+		u.write("window.yaml", fmt.Sprintf(closing, "before_run", "true"))
+		u.run(u.old, "run --yes --set closed=true --set restart_all=true"+inWindow)
+
+		u.want(0, u.now, "run --yes --run-dir colleague"+hosts)
+		u.want(0, u.now, "check"+hosts)
+		require.Regexp(u, `repeat the run: [^\n]*restart_all=true`, u.want(3, u.now, "status").stdout)
 	})
 }
 

@@ -1,15 +1,11 @@
 package launch
 
 import (
-	"cmp"
-	"context"
-	"io"
 	"maps"
 	"slices"
 
 	"certbook/engine"
 	"certbook/internal/procedure"
-	"certbook/playbooks/internal/documents"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema"
 	"certbook/schema/advice"
@@ -21,6 +17,7 @@ func (j *Job) adviser() nextstep.Adviser {
 	adviser := j.cluster.adviser(j.origin, j.docs.Inventory)
 	if j.siteFiles != nil {
 		adviser.Docs, adviser.SiteFiles = j.docs, j.siteFiles
+		adviser.Load = j.load
 	}
 	return adviser
 }
@@ -47,13 +44,12 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 		Access:     o.AccessFlags(),
 		HasWorkers: len(workers) > 0,
 		Members:    membersAfter(origin.Invocation, inventory),
-		Load:       c.loadQuietly,
+		Load:       c.loader(),
 		Seen:       c.seen.Load,
 		BreakLock:  o.BreakLock,
 		IsOfFleet:  o.AnyVariables || o.Fleet != "",
 
-		EarlierRuns:       c.runsBeforeThis,
-		InventoryOverlays: mapped(inventory.Overlays, schema.Text.Path),
+		EarlierRuns: c.runsBeforeThis,
 	}
 	adviser.Typed.BasedOn = origin.Invocation.BasedOn
 	generated, _ := o.inventorySource().ClusterName("", inventory) // Only a name that is given can be wrong.
@@ -90,23 +86,6 @@ func (o *Options) AccessFlags() []string {
 	return flags
 }
 
-// loadQuietly returns the documents of a playbook with some settings, or nil if they do not compile for all hosts.
-func (c *Cluster) loadQuietly(playbook string, settings advice.Settings) *documents.Loaded {
-	o := c.opt
-	o.Overlays, o.Vars, o.Set = settings.Overlays, settings.Vars, settings.Set
-	o.Limit = ""
-	o.Notices = io.Discard
-	docs, err := c.with(o).loadDocuments(context.Background(), cmp.Or(settings.Copy, playbook)) // The inventory has been read, so nothing waits.
-	if err != nil {
-		return nil
-	}
-	job := &Job{cluster: c.with(o), docs: docs}
-	if docs.Validate() != nil && job.withoutMisfits(docs, mode{}).Validate() != nil {
-		return nil
-	}
-	return docs
-}
-
 // ending returns what the adviser needs to know about a result.
 func (j *Job) ending(r *Result) nextstep.Ending {
 	end := nextstep.Ending{Report: r.Report, Check: r.check}
@@ -136,7 +115,7 @@ func (j *Job) Scope() advice.Scope { return j.adviser().Scope() }
 // RepeatFlags returns the flags with which a later run of the same playbook works on the same hosts in the same way.
 // What was meant for one piece of work, such as force and --limit, is left out.
 func (j *Job) RepeatFlags() []string {
-	scope := j.Scope()
+	scope := j.adviser().TypedScope()
 	scope.Without = ""
 	return scope.Complete(advice.Run(j.origin.Invocation.Identity())).Flags.List()
 }
@@ -145,9 +124,14 @@ func (j *Job) RepeatFlags() []string {
 // gate reads a variable of --set, such as a ticket, which would pass or hold back every later run.
 func (j *Job) SuitsTimer() bool {
 	in := j.origin.Invocation
-	repeated := procedure.Settings(j.Scope().SettingsFor(advice.Run(in.Identity())))
-	tickets := advice.LastingFor(in.Identity(), j.docs.SetForGates(), advice.ForCluster)
-	return len(tickets) == 0 && !procedure.Disk(procedure.ReadFile).AlwaysRenews(in.Inventory, repeated)
+	repeated := procedure.Settings(j.adviser().TypedScope().SettingsFor(advice.Run(in.Identity())))
+	outline, err := j.adviser().Load(in.Identity(), repeated)
+	for _, assignment := range repeated.Set {
+		if outline.Variables[procedure.NameIn(assignment)].MayBeTicket {
+			return false
+		}
+	}
+	return err == nil && !outline.AlwaysRenews()
 }
 
 // Diagnose adds to the result of a check what this machine knows: the user's own kubeconfig, and the operation that
@@ -156,7 +140,6 @@ func (j *Job) SuitsTimer() bool {
 func (j *Job) Diagnose(check *Result) {
 	runs := j.cluster.allRuns()
 	j.adviserOf(check).DiagnoseCheck(check.Report, runs)
-	j.cluster.noticeOnce(j.adviser().Unused(check.Report)...)
 	host, _ := firstChecked(check.Report)
 	isOfFleet := j.cluster.opt.AnyVariables                   // A fleet keeps a status of its own.
 	hasOverlaysOfFleet := len(j.cluster.opt.SiteOverlays) > 0 // A command for this cluster alone has to find them.

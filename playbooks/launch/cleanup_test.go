@@ -71,7 +71,7 @@ func TestLockOfAFinishedOrUndoneRunIsTakenOver(t *testing.T) {
 	}
 }
 
-func TestAdvisedRotationHasTheSettingsOfItsLastRunAndThePresentOnes(t *testing.T) {
+func TestAdvisedRotationKeepsTheCommandOfItsLastStage(t *testing.T) {
 	present := siteFiles(t, "", "vars: {renew_before: 60d}", "vars: {other_certificates: [{hosts: lb1, file: /one.pem, ca: ca}]}")
 	present.Set = []string{"restart_grace=9s"}
 	earlier := present
@@ -81,8 +81,9 @@ func TestAdvisedRotationHasTheSettingsOfItsLastRunAndThePresentOnes(t *testing.T
 	job, err := New(present).Load(t.Context(), "renew")
 	require.NoError(t, err)
 	advised := job.Scope().Settings("rotate-ca")
-	require.Equal(t, present.Overlays, advised.Overlays)
-	require.Equal(t, []string{"verify_served=false", "restart_grace=9s"}, advised.Set)
+	require.Equal(t, earlier.Overlays, advised.Overlays)
+	require.Equal(t, earlier.Set, advised.Set)
+	require.Subset(t, advised.Outdated, []string{present.Overlays[1], "restart_grace=9s"})
 }
 
 func TestMissedCleanupHoldsUpNewRuns(t *testing.T) {

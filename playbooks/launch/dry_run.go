@@ -91,7 +91,7 @@ func (j *Job) Check(ctx context.Context, warn string, ctl Control) (*Result, err
 
 // bringsProcedureOfRollout reports whether a rollout is about to change the cluster with files of the site.
 func (j *Job) bringsProcedureOfRollout() bool {
-	return j.cluster.opt.Fleet != "" && procedure.HasProcedure(j.BasedOn()) && len(j.siteFiles())+len(j.cluster.opt.Vars) > 0
+	return j.cluster.opt.Fleet != "" && procedure.HasProcedure(j.BasedOn()) && len(j.siteFiles()) > 0
 }
 
 // check compiles the job in a mode that is a dry run, and executes it without a log.

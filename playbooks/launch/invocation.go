@@ -131,7 +131,7 @@ func (o *Options) Repeat(run *history.Run) error {
 // moveFrom finds the files of an earlier run from the inventory of the options.
 func (o *Options) moveFrom(earlier *engine.Invocation) procedure.Move {
 	present, _ := o.absoluteInvocation("") // It only fails if the current directory is gone.
-	return procedure.Move{From: earlier.Inventory, To: present.Inventory, Disk: procedure.ReadFile}
+	return procedure.Move{From: earlier.Inventory, To: present.Inventory}
 }
 
 // playbookOf returns the playbook of an earlier run, as it is found from the inventory of the options.

@@ -28,6 +28,7 @@ type Job struct {
 
 	restraints restraints              // Only [Cluster.Load] sets it.
 	siteFiles  func() []procedure.File // Only [Cluster.Load] sets it.
+	load       procedure.Loader        // Only [Cluster.Load] sets it.
 
 	earlier earlierRuns // empty unless the job resumes or rolls back
 	answers answers     // from [Job.Decide]
@@ -78,7 +79,7 @@ func (c *Cluster) Load(ctx context.Context, playbook string, overlays ...string)
 	invocation.BasedOn = docs.BasedOn()
 	origin := engine.Origin{Invocation: invocation}
 	job := &Job{cluster: c, docs: docs, key: key, origin: origin, misfitsElsewhere: sync.OnceValue(docs.MisfitsElsewhere)}
-	job.siteFiles = sync.OnceValue(docs.SiteFiles)
+	job.siteFiles, job.load = sync.OnceValue(docs.SiteFiles), c.loader()
 	job.restraints = job.newRestraints(job.adviser().TypedScope())
 	return job, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 // A site's gates and hooks may be in files that only a command line names, and a pasted command may lack them. Such a
@@ -18,20 +19,25 @@ func (j *Job) Lacks(plan *Result) []string {
 	return j.lacks()
 }
 
-// lacks prints the notes on the steps that no advised command would have either, and returns the warnings.
+// Differences returns the warnings of [Job.Lacks], and the notes that it prints, for a run at any time.
+func (j *Job) Differences() (warnings, notes []string) { return j.adviser().Lacks() }
+
+// lacks prints the notes on how the run differs from the old command, and returns the warnings.
 func (j *Job) lacks() []string {
 	warnings, notes := j.adviser().Lacks()
-	j.cluster.noticeOnce(notes...)
+	for _, note := range notes {
+		j.cluster.noticeOnce(display.Message("note: %s", note))
+	}
 	return warnings
 }
 
 // warnOfLacking gives a run that is about to begin the warnings of [Job.Lacks], for its log and its summary.
 func (j *Job) warnOfLacking(ctx context.Context, m mode, ctl Control) {
-	if j.skipsStatus || !j.adviser().MayLack() {
+	if j.skipsStatus {
 		return
 	}
 	plan := &Result{Outcome: Due}
-	if m.precheck == nil { // The dry run also recognizes a cluster whose inventory has moved.
+	if m.precheck == nil && j.adviser().MayLack() { // The dry run also recognizes a cluster whose inventory has moved.
 		if found, err := j.check(ctx, mode{dryRun: true}, Control{Stop: ctl.Stop, Undiagnosed: true}); err == nil {
 			plan = found
 		}

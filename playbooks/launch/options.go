@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/notify"
 	"certbook/playbooks/internal/documents"
-	"certbook/playbooks/internal/nextstep"
 	"certbook/schema/display"
 )
 
@@ -111,7 +111,7 @@ func (absent) Password(_ context.Context, _ string, nobody error) (string, error
 func (absent) Code(_ context.Context, _ string, nobody error) (string, error) { return "", nobody }
 
 // DefaultExchange is the default of [Options.Exchange], in the current directory.
-const DefaultExchange = nextstep.DefaultExchange
+const DefaultExchange = status.DefaultExchange
 
 // DefaultRunDir returns the run directory that the command line uses by default.
 func DefaultRunDir() string {

@@ -1,12 +1,12 @@
 package launch
 
 import (
-	"context"
-	"io"
+	"slices"
 	"sync"
 
 	"certbook/actions/certs"
 	"certbook/internal/procedure"
+	"certbook/internal/setflag"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema/advice"
 )
@@ -27,17 +27,16 @@ func (j *Job) newRestraints(scope advice.Scope) restraints {
 
 // loadRestraints loads a playbook as the command would that this job advises.
 func (j *Job) loadRestraints(playbook string, scope advice.Scope) *documents.Restraints {
-	o, settings := j.cluster.opt, scope.SettingsFor(advice.Run(playbook))
-	if !j.docs.HasSettings() && procedure.Settings(settings).IsEmpty() {
+	settings := procedure.Settings(scope.SettingsFor(advice.Run(playbook)))
+	if !j.docs.HasSettings() && settings.IsEmpty() {
 		return nil
 	}
-	o.Overlays, o.Vars, o.Set = settings.Overlays, settings.Vars, procedure.Settings(settings).Without(settings.Outdated...).Set
-	o.Limit = ""
-	o.Notices = io.Discard
-	docs, err := j.cluster.with(o).loadDocuments(context.Background(), playbook) // The inventory has been read, so nothing waits.
+	settings.Set = slices.DeleteFunc(settings.Set, setflag.IsRedacted)
+	job, err := j.cluster.loadQuietly(playbook, advice.Settings(settings))
 	if err != nil {
 		return nil
 	}
+	docs, _ := job.docs.WithoutPlugins()
 	found, err := docs.Restraints()
 	if err != nil { // The advised run reports that itself.
 		return nil

@@ -73,7 +73,7 @@ func withMovedInventory(run *history.Run, present *engine.Invocation) *engine.In
 	}
 	moved := *earlier
 	moved.Inventory, moved.MoreInventories = present.Inventory, present.MoreInventories
-	move := procedure.Move{From: earlier.Inventory, To: present.Inventory, Disk: procedure.ReadFile}
+	move := procedure.Move{From: earlier.Inventory, To: present.Inventory}
 	moved.Playbook, moved.SiteOverlays = move.Find(earlier.Playbook), move.FindAll(earlier.SiteOverlays)
 	moved.Overlays, moved.Vars = move.FindAll(earlier.Overlays), move.FindAll(earlier.Vars)
 	return &moved

@@ -11,7 +11,6 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
-	"certbook/internal/procedure"
 	"certbook/internal/setflag"
 	"certbook/playbooks/internal/rollback"
 	"certbook/schema/advice"
@@ -93,7 +92,7 @@ func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, er
 		return nil, err
 	}
 	o.Overlays = slices.Concat(o.Overlays, c.opt.Overlays)
-	given := slices.DeleteFunc(slices.Clone(c.opt.Set), func(set string) bool { return procedure.Assigned(set).Forces() }) // No stage can be forced.
+	given := slices.DeleteFunc(slices.Clone(c.opt.Set), func(set string) bool { return strings.EqualFold(set, "force=true") }) // No stage can be forced.
 	o.Set = slices.Concat(o.Set, given, []string{rollback.StageBack})
 	o.Limit = cmp.Or(c.opt.Limit, o.Limit)
 	j, err := c.with(o).Load(ctx, o.playbookOf(past.Run))

@@ -62,7 +62,7 @@ type Advice struct {
 	Flags Words `json:"flags,omitempty" doc:"the flags for the inventory, the run directory, the overlays and the other variables"`
 
 	Copy     string `json:"copy,omitempty" doc:"the site's copy of the playbook, which the command runs instead"`
-	Outdated Words  `json:"outdated,omitempty" doc:"the files and assignments of the site's last run that cannot be repeated; if there are any, no command is printed"`
+	Outdated Words  `json:"outdated,omitempty" doc:"the files and assignments in which the command follows the cluster's last run and differs from the one typed today, except for added steps; review them before a script runs it"`
 
 	textIsReason bool   // The text explains the command, and asks nothing of a person. Stored advice does not have this.
 	program      string // The command begins with it in place of "certbook". Stored advice does not have this either.
@@ -167,9 +167,6 @@ func (a Advice) Command() string {
 
 // String returns the text and the command. It is a [display.Message], and can be translated.
 func (a Advice) String() string {
-	if a.Outdated != "" {
-		return a.inWords()
-	}
 	if a.Text == "" || !a.HasCommand() {
 		return a.Text + a.Command()
 	}
@@ -181,18 +178,6 @@ func (a Advice) String() string {
 		text += "; " + choice.String()
 	}
 	return text
-}
-
-// inWords says what is needed in place of a command that cannot be known.
-func (a Advice) inWords() string {
-	needed := display.Message("no command is shown, because the last run had %s, which may no longer be right "+
-		"(a ticket, a built-in variable or a changed step may have been for that run only; put what is permanent into the inventory); "+
-		"run the playbook with today's paths and values in these arguments: %s",
-		display.Names(a.Outdated.List(), 0), string(Join(a.Arguments()[1:]...)))
-	if a.Text == "" {
-		return needed
-	}
-	return display.Message("%s: %s", a.Text, needed)
 }
 
 // Choices returns the whole advice for each key that a person can keep, or nil if there is nothing to choose.

@@ -30,9 +30,6 @@ func Worded(route []Step) (list []Advice) {
 		if step.IsAutomatic() && waitsForPerson {
 			a = Manual(a.Text)
 		}
-		if a.Outdated != "" {
-			a = Manual(a.String())
-		}
 		list = append(list, a)
 		waitsForPerson = waitsForPerson || !step.IsAutomatic()
 	}

@@ -1,7 +1,6 @@
 package advice
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -26,6 +25,9 @@ type Scope struct {
 	// Settings returns the overlays and variables that a playbook takes over. It may be nil.
 	Settings func(playbook string) Settings
 
+	// Choice returns today's command and the old one for a playbook. If it is nil, there is only that of Settings.
+	Choice func(playbook string) Choice
+
 	program string // It is set by [Scope.ForUser].
 }
 
@@ -36,7 +38,7 @@ type Settings struct {
 	Set      []string // NAME=VALUE
 	Exchange string   // "" is the default
 	Copy     string   // the file of the site's copy of the playbook, or ""
-	Outdated []string // the files and assignments above that a person has to give again
+	Outdated []string // the files and assignments that a person has to review
 }
 
 // Complete returns the advice with the flags of the scope, in place of those that it had.
@@ -90,19 +92,7 @@ func (s Scope) hostFlags(a Advice) []string {
 }
 
 // SettingsFor returns the overlays that an advised run takes over, and the variables that it does not set itself.
-func (s Scope) SettingsFor(a Advice) Settings {
-	if s.Settings == nil {
-		return Settings{}
-	}
-	playbook := cmp.Or(a.Playbook, Renew) // A repair takes the settings of a renewal.
-	settings := s.Settings(playbook)
-	if onlyFitsRun := settings.Copy != "" || len(settings.Outdated) > 0; onlyFitsRun && a.Verb == VerbRepair {
-		settings = s.Settings(Recover)
-	}
-	isSetByAdvice := func(assignment string) bool { return a.Variable(nameIn(assignment)) != "" }
-	settings.Set = slices.DeleteFunc(LastingFor(playbook, settings.Set, ForCluster), isSetByAdvice)
-	return settings
-}
+func (s Scope) SettingsFor(a Advice) Settings { return s.ChoiceFor(a).First }
 
 // WithSettings returns the advice with the flags for all of these settings.
 func (a Advice) WithSettings(settings Settings) Advice {

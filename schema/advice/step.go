@@ -37,9 +37,9 @@ const (
 func (s Step) IsAutomatic() bool { return s.Kind == KindRepair || s.Kind == KindRoutine }
 
 // NeedsOwnCommand reports whether 'certbook repair' would not follow the site's procedure in this step. It only runs the
-// built-in playbooks, and would repeat outdated settings.
+// built-in playbooks.
 func (s Step) NeedsOwnCommand() bool {
-	return s.IsAutomatic() && (s.Advice.Copy != "" || s.Advice.Outdated != "")
+	return s.IsAutomatic() && s.Advice.Copy != ""
 }
 
 // Purpose says what the step is for, or what a person has to do. It is a [display.Message], and has no command of

@@ -22,6 +22,10 @@ type Overview struct {
 
 	Scope *advice.Scope // of the command that the reader has typed; nil leaves the commands in messages as they are
 
+	// Choose returns today's command and the old one for the arguments that a [Command] takes, each with a label. It
+	// returns nothing if there is only one command, and may be nil.
+	Choose func(args ...string) (labels, commands []string)
+
 	Time  time.Time
 	Hosts []HostCheck // in the order of the plan
 

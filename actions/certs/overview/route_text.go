@@ -77,20 +77,30 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 	}
 	o.more(w, len(steps), len(o.route)-len(steps), "more step")
 
-	repair := command("repair")
+	repair, heading := command("repair"), ""
 	switch {
 	case repair == "" || !slices.ContainsFunc(steps, advice.Step.IsAutomatic):
 	case slices.ContainsFunc(o.route, advice.Step.NeedsOwnCommand):
 	case steps[0].Advice.Verb == advice.VerbRepair: // That step has the command, with the flags that it needs.
 	case slices.ContainsFunc(o.route, resumesRun):
-		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("Or give up the rest of that run, and only repair what is broken or due:"), repair)
+		heading = o.Say("Or give up the rest of that run, and only repair what is broken or due:")
 	case steps[0].Cost.Postponed != "":
-		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("Once the maintenance window is open, one command does this, and asks first:"), repair)
+		heading = o.Say("Once the maintenance window is open, one command does this, and asks first:")
 	case steps[0].IsAutomatic():
-		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("One command does this, and asks first:"), repair)
+		heading = o.Say("One command does this, and asks first:")
 	default:
-		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("After your part, one command does the rest:"), repair)
+		heading = o.Say("After your part, one command does the rest:")
 	}
+	if heading == "" {
+		o.writeChoiceOfFirstRun(w, s, nil)
+		return
+	}
+	var choice bytes.Buffer
+	if o.writeChoice(&choice, s, func(label string) string { return o.Say("Repair %s:", label) }, "repair") {
+		fmt.Fprintf(w, "\n%s.\n%s", strings.TrimSuffix(heading, ":"), &choice)
+		return
+	}
+	fmt.Fprintf(w, "\n%s\n  %s\n", heading, repair)
 }
 
 // resumesRun reports whether a step finishes a run that a repair would give up.

@@ -118,6 +118,7 @@ func (o Overview) writeAdvice(w io.Writer, s report.Style, most int, command Com
 		fmt.Fprintln(w)
 	}
 	o.writeFindings(w, s, findings, most, command)
+	o.writeChoiceOfFirstRun(w, s, o.renewals())
 	o.writeNext(w, s, most > 0, command)
 }
 
@@ -138,7 +139,7 @@ func (o Overview) writeFindings(w io.Writer, s report.Style, findings []note, mo
 	}
 	for _, n := range first(findings, most) {
 		cure := o.Text(n.Cure)
-		if fix := n.Advised(); isPlainRenewal(fix) && fix.Outdated == "" {
+		if fix := n.Advised(); isPlainRenewal(fix) {
 			cure = command(append([]string{"run"}, renewalArguments(fix)...)...)
 		}
 		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(n.text(o), s.Width-2, 4), display.Fix(display.Line(cure), s.Width, 6))
@@ -178,12 +179,11 @@ func (o Overview) writeNext(w io.Writer, s report.Style, hint bool, command Comm
 	text += " " + o.Say("See what a renewal would change, then renew:")
 	fmt.Fprintf(w, "\n%s\n", display.Wrap(text, s.Width, 0))
 	for _, renewal := range renewals[:min(len(renewals), screen)] {
-		if renewal.Outdated != "" {
-			fmt.Fprintf(w, "  %s\n", display.Wrap(display.Line(o.Text(renewal.String())), s.Width, 2))
-			continue
+		plan, run := append([]string{"plan"}, renewalArguments(renewal)...), append([]string{"run"}, renewalArguments(renewal)...)
+		fmt.Fprintf(w, "  %s\n", command(plan...))
+		if !o.writeChoice(w, s, func(label string) string { return o.Say("Renew %s:", label) }, run...) {
+			fmt.Fprintf(w, "  %s\n", command(run...))
 		}
-		args := renewalArguments(renewal)
-		fmt.Fprintf(w, "  %s\n  %s\n", command(append([]string{"plan"}, args...)...), command(append([]string{"run"}, args...)...))
 	}
 }
 

@@ -48,7 +48,8 @@ func TestRunNoticesWhatItLacks(t *testing.T) {
 	require.Empty(t, r.says(0, ours+" --unattended"))
 
 	_, asked := r.answer(ours+" --set text=b", "yes")
-	require.Regexp(t, `to run with those steps: certbook run \S+ours.yaml .*-f \S+gate.yaml --set text=b\nRun this plan\?`, asked)
+	require.Regexp(t, `to run with those steps: certbook run \S+ours.yaml .*-f \S+gate.yaml\nRun this plan\?`, asked)
+	require.Contains(t, asked, "this one goes without gate.yaml (your steps hold), but with text")
 	require.Contains(t, r.says(0, "audit show -o json"), lacking)
 	require.NotContains(t, r.says(0, ours+" --yes --set text=c"), "lacks", "the user has gone on without them")
 
@@ -73,7 +74,7 @@ func TestEditedOrMovedOverlayIsNotLacked(t *testing.T) {
 	require.NotContains(t, r.says(0, ours+" --yes -f gate.yaml --set text=b"), "lacks")
 
 	require.NoError(t, os.Rename(r.path("gate.yaml"), r.path("moved.yaml")))
-	require.Regexp(t, `(?s)gate.yaml \(not found\).*certbook install-timer \S+ours.yaml -i \S+ --set text=b'`, r.says(0, "status"))
+	require.Regexp(t, `(?s)not found.*gate.yaml.*certbook install-timer \S+ours.yaml -i \S+ --set text=b'`, r.says(0, "status"))
 	require.NotContains(t, r.says(0, ours+" --yes -f moved.yaml"), "lacks")
 	require.Regexp(t, `certbook install-timer \S+ours.yaml .* -f \S+moved.yaml'`, r.says(0, "status"))
 }
@@ -139,13 +140,23 @@ func TestRolloutNoticesWhatItLacks(t *testing.T) {
 	require.Contains(t, r.says(0, "plan ours.yaml -i production.yaml"), lacking, "a command for one cluster knows its fleet")
 }
 
-func TestStepThatWasTurnedOffIsNamedAndNotRemembered(t *testing.T) {
+func TestTimerIsNotSuggestedWithAStepThatWasTurnedOff(t *testing.T) {
 	r := siteWithProcedure(t)
 	r.write("incident.yaml", "{version: 1, steps: [{id: hold, off: incident}]}")
 	require.Regexp(t, `turned off +hold on m1`, r.says(0, ours+" --yes -f gate.yaml -f incident.yaml --set text=b"))
 	status := r.says(0, "status")
-	require.Regexp(t, `the last renewal also had \S+incident.yaml`, status)
-	require.Regexp(t, `certbook install-timer .*gate.yaml --set text=b'`, status)
+	require.Regexp(t, `in the inventory: \S+incident.yaml`, status)
+	require.NotContains(t, status, "install-timer")
+}
+
+func TestRolledBackCommandIsNotTheOldOne(t *testing.T) {
+	r := siteWithProcedure(t)
+	run := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(r.says(0, ours+" --yes --set text=b"))
+	require.NotContains(t, r.says(0, "plan ours.yaml -i canary.yaml --set text=c"), lacking)
+	r.says(0, "rollback --yes "+run)
+	require.Contains(t, r.says(0, "plan ours.yaml -i canary.yaml --set text=c"), lacking)
+	_, timer := r.run("install-timer --print ours.yaml -i canary.yaml")
+	require.Contains(t, timer, lacking)
 }
 
 func TestAdviceKeepsTheLimitOfARollback(t *testing.T) {

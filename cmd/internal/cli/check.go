@@ -33,7 +33,7 @@ type view struct {
 	sort   string
 	states []string
 	warn   string // "" leaves it to the variable renew_before
-	next   overview.Command
+	next   advisedCommands
 }
 
 func checkCommand(std streams) *cobra.Command {
@@ -83,7 +83,7 @@ kube-apiserver before its loopback certificate expires.`,
 		Args: onlyFlags,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v.all = v.all || cmd.Flags().Changed("sort") || len(v.states) > 0
-			v.next = sameHosts(cmd.Flags())
+			v.next.given = cmd.Flags()
 			if !cmd.Flags().Changed("warn") {
 				v.warn = "" // The variable renew_before decides, and has the same default.
 			}
@@ -128,7 +128,8 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 	}
 	reportNotRun(std, rep.Report)
 	l.Diagnose(rep.Result)
-	v.next = l.following(v.next)
+	v.next.scope, v.next.set, v.next.warn = l.Scope(), docs.Set, v.warn
+	noteMissingFiles(std, v.next.scope, rep.Report.Route)
 	found := overview.New(rep.Report, time.Now())
 	if v.output == "nagios" {
 		code, err := overview.Nagios(std.out, found, dueWithin(found))
@@ -193,6 +194,7 @@ func dueWithin(found overview.Overview) (longest time.Duration) {
 // print prints what was found, and on stderr which hosts could not be checked.
 func (v view) print(std streams, found overview.Overview) (err error) {
 	found.Language, found.Scope = std.style(std.out, false).Language, std.scope
+	found.Choose = v.next.choose
 	listed, most := found.With(v.states), 8
 	if v.all {
 		most = 0
@@ -208,20 +210,25 @@ func (v view) print(std streams, found overview.Overview) (err error) {
 		err = overview.CSV(std.out, listed.Rows(v.sort))
 		overview.Findings(std.err, found)
 	case v.output == "wide" || v.all:
-		err = overview.Table(std.out, found, listed.Rows(v.sort), std.style(std.out, false), v.output == "wide", v.command)
+		err = overview.Table(std.out, found, listed.Rows(v.sort), std.style(std.out, false), v.output == "wide", v.next.first)
 	default:
-		err = overview.Text(std.out, found, std.style(std.out, false), v.command)
+		err = overview.Text(std.out, found, std.style(std.out, false), v.next.first)
 	}
 	overview.Errors(std.err, found, most)
 	return err
 }
 
-// command returns the next command to run, for the same hosts and the same certificates.
-func (v view) command(args ...string) string {
-	if v.warn != "" {
-		args = append(args, "--set", "renew_before="+v.warn)
+// noteMissingFiles names the files of the old command that no longer exist, if a route advises a run without them.
+func noteMissingFiles(std streams, scope advice.Scope, route []advice.Step) {
+	for _, step := range route {
+		if step.Advice.Verb != advice.VerbRun {
+			continue
+		}
+		if note := scope.ChoiceFor(step.Advice).Note; note != "" {
+			fmt.Fprintln(std.err, display.Line(std.style(std.err, false).Text(display.Message("note: %s", note))))
+			return
+		}
 	}
-	return v.next(args...)
 }
 
 // unknown prints the error of a check that failed as a plugin of Nagios does.

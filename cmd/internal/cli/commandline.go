@@ -7,9 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"certbook/actions/certs/overview"
 	"certbook/engine"
-	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -49,18 +47,23 @@ func commandLine(args ...string) string {
 
 // sameHostsWords is sameHosts for callers that change the words of the command line before they print it.
 func sameHostsWords(given *pflag.FlagSet) func(args ...string) []string {
+	return func(args ...string) []string {
+		isKept := func(name string) bool {
+			isReplaced := name != "set" && slices.Contains(args, "--"+name) || name == "overlay" && slices.Contains(args, "-f")
+			return isOfSameHosts(name) && !isReplaced
+		}
+		return slices.Concat([]string{"certbook"}, args, wordsOfFlags(given, isKept))
+	}
+}
+
+// isOfSameHosts reports whether [sameHosts] repeats the flag with a long name.
+func isOfSameHosts(name string) bool {
 	common := pflag.NewFlagSet("", pflag.ContinueOnError)
 	new(documents).flags(common)
 	new(connection).flags(common)
 	new(options).exchangeFlag(common)
 	new(options).runDirFlag(common)
-	return func(args ...string) []string {
-		isKept := func(name string) bool {
-			isReplaced := name != "set" && slices.Contains(args, "--"+name) || name == "overlay" && slices.Contains(args, "-f")
-			return common.Lookup(name) != nil && !isReplaced
-		}
-		return slices.Concat([]string{"certbook"}, args, wordsOfFlags(given, isKept))
-	}
+	return common.Lookup(name) != nil
 }
 
 // wordsOfFlags returns some of the flags that were given, as words for a command line. isWanted gets their long names.
@@ -99,26 +102,65 @@ func repeatFlag(flag *pflag.Flag, name string, form pathForm) (args []string) {
 	return args
 }
 
-// following returns a function like that of sameHosts. Its commands also get what the cluster's procedure has beyond the
-// flags of the job.
-func (l job) following(typed overview.Command) overview.Command {
-	scope, given := l.Scope(), l.settings
-	return func(args ...string) string {
-		command := advice.Advice{Verb: advice.Verb(args[0])}
-		if args = args[1:]; len(args) > 0 && !strings.HasPrefix(args[0], "-") {
-			command.Playbook, args = args[0], args[1:]
-		}
-		if !slices.Contains([]advice.Verb{advice.VerbRun, advice.VerbPlan, advice.VerbRepair}, command.Verb) {
-			return typed(append(command.Arguments(), args...)...)
-		}
-		all := procedure.Settings(scope.SettingsFor(command))
-		more := all.Without(slices.Concat(given.Overlays, given.Vars, given.Set)...)
-		if len(more.Overlays)+len(more.Vars) > 0 { // The order of the files matters, so the typed ones keep their places.
-			more.Overlays, more.Vars = all.Overlays, all.Vars
-		}
-		if command.Verb != advice.VerbRepair {
-			command.Copy = more.Copy
-		}
-		return typed(append(command.WithSettings(advice.Settings(more)).Arguments(), args...)...)
+// advisedCommands builds the commands that a check advises: today's, and the old one of its cluster.
+type advisedCommands struct {
+	scope advice.Scope
+	given *pflag.FlagSet
+	set   []string // These assignments were typed.
+	warn  string   // It is the value of --warn, or "".
+}
+
+// first is an [overview.Command] for the command that comes first.
+func (c advisedCommands) first(args ...string) string {
+	_, commands := c.all(args)
+	return commands[0]
+}
+
+// choose is [overview.Overview.Choose].
+func (c advisedCommands) choose(args ...string) (labels, commands []string) {
+	labels, commands = c.all(args)
+	if len(commands) < 2 || commands[0] == commands[1] { // They may only differ in a variable that the advice sets itself.
+		return nil, nil
 	}
+	return labels, commands
+}
+
+// all returns the one command for some arguments, or both with their labels.
+func (c advisedCommands) all(args []string) (labels, commands []string) {
+	if c.warn != "" {
+		args = append(slices.Clip(args), "--set", "renew_before="+c.warn)
+	}
+	command, flags := advice.Advice{Verb: advice.Verb(args[0])}, args[1:]
+	if !slices.Contains([]advice.Verb{advice.VerbRun, advice.VerbPlan, advice.VerbRepair}, command.Verb) {
+		return nil, []string{sameHosts(c.given)(args...)}
+	}
+	if len(flags) > 0 && !strings.HasPrefix(flags[0], "-") {
+		command.Playbook, flags = flags[0], flags[1:]
+	}
+	withSet := command
+	withSet.Set = advice.Parse("certbook run " + string(advice.Join(flags...))).Set
+	choice := c.scope.ChoiceFor(withSet)
+	line := func(settings advice.Settings) string {
+		command.Copy = settings.Copy
+		settings.Set = append(settings.Set, c.setForWork(command)...)
+		isOfHosts := func(name string) bool {
+			return isOfSameHosts(name) && !slices.Contains([]string{"overlay", "vars", "set"}, name) && !slices.Contains(flags, "--"+name)
+		}
+		return commandLine(slices.Concat(command.Arguments(), flags, wordsOfFlags(c.given, isOfHosts), advice.Advice{}.WithSettings(settings).Flags.List())...)
+	}
+	if choice.SecondLabel == "" {
+		return nil, []string{line(choice.First)}
+	}
+	return []string{choice.FirstLabel, choice.SecondLabel}, []string{line(choice.First), line(choice.Second)}
+}
+
+// setForWork returns the typed assignments that end with their work, as far as a command takes them.
+func (c advisedCommands) setForWork(command advice.Advice) []string {
+	switch {
+	case command.Verb == advice.VerbRepair:
+		return advice.LastingFor(advice.Renew, c.set, advice.ForWork, advice.Permission)
+	case command.Playbook == "", command.Playbook == advice.Renew:
+		return advice.LastingFor(advice.Renew, c.set, advice.ForWork, advice.Permission, advice.ForRun)
+	}
+	return advice.Lasting(c.set, advice.Permission)
 }

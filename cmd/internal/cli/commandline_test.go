@@ -23,8 +23,8 @@ func TestSameHosts(t *testing.T) {
 }
 
 func TestViewCommand(t *testing.T) {
-	v := view{warn: "60d", next: sameHosts(checkCommand(streams{}).Flags())}
-	require.Equal(t, "certbook run --set renew_before=60d", v.command("run"), "it renews what check calls due")
+	v := advisedCommands{warn: "60d", given: checkCommand(streams{}).Flags()}
+	require.Equal(t, "certbook run --set renew_before=60d", v.first("run"), "it renews what check calls due")
 }
 
 func TestAdviceKeepsSudo(t *testing.T) {

@@ -168,8 +168,8 @@ func (j *fleetJob) survey(ctx context.Context, look func(ctx context.Context, do
 func (j *fleetJob) plan(ctx context.Context, dismiss []string) (*fleetview.FleetDocument, error) {
 	return j.survey(ctx, func(ctx context.Context, done func()) (*fleetview.FleetDocument, error) {
 		doc, err := j.Plan(ctx, j.playbook, dismiss, done)
-		if err == nil && len(doc.Lacks) > 0 {
-			doc.RunInWords = j.rolloutWithSteps(doc.Lacks)
+		if err == nil {
+			doc.RunNotes = j.differences(append(dueIn(doc), doc.Lacks.Clusters()...), doc.Lacks)
 		}
 		return doc, err
 	})
@@ -243,7 +243,7 @@ be checked, else 3 if one is due or needs attention.`,
 			if unreadable == nil {
 				doc.ShowRollout(status)
 			}
-			doc.AdviseFixes(j.fixCommand)
+			j.adviseFixes(doc)
 			return cmp.Or(j.print(doc), exitWith(doc.ExitCode(), broken, unreadable, j.WriteMetrics(doc, j.reporting.metrics)))
 		},
 	}
@@ -277,7 +277,7 @@ code is 1 if a cluster is offline or unhealthy, or its run would fail.`,
 			if len(doc.Lacks) == 0 {
 				doc.RunCommand = j.runCommand(asGiven)
 			}
-			doc.AdviseFixes(j.fixCommand)
+			j.adviseFixes(doc)
 			if err := j.print(doc); err != nil || doc.ExitCode() == 3 && !detailed {
 				return err
 			}
@@ -311,7 +311,7 @@ needs attention, or was never checked.`,
 				return err
 			}
 			j.adviseRenewal(doc)
-			doc.AdviseFixes(j.fixCommand)
+			j.adviseFixes(doc)
 			return cmp.Or(j.print(doc), exitWith(doc.ExitCode()))
 		},
 	}

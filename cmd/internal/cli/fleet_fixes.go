@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -14,16 +13,29 @@ import (
 	"certbook/schema/display"
 )
 
-// fixCommand returns the command line that rolls fix, a playbook with its flags, out to some clusters. It follows their
-// procedure, and keeps the flags for reaching them.
-func (j *fleetJob) fixCommand(fix, clusters []string) string {
+// adviseFixes gives the clusters the commands that roll out their fixes, and the result the other command of each choice.
+func (j *fleetJob) adviseFixes(doc *fleetview.FleetDocument) {
+	doc.AdviseFixes(func(fix, clusters []string) string {
+		var commands []string
+		for _, r := range j.Rollouts(fix[0], advice.Settings{}, clusters) {
+			first := j.fixCommand(fix, r.Clusters, r.First)
+			commands = append(commands, first)
+			if r.SecondLabel != "" {
+				doc.RunNotes = append(doc.RunNotes,
+					display.Message("%s: %s", display.Message("to fix %s %s", display.Names(r.Clusters, 8), r.FirstLabel), first),
+					display.Message("%s: %s", display.Message("or %s", r.SecondLabel), j.fixCommand(fix, r.Clusters, r.Second)))
+			}
+		}
+		return strings.Join(commands, "; ")
+	})
+}
+
+// fixCommand returns the command line that rolls fix, a playbook with its flags, out to some clusters. It keeps the
+// flags for reaching them.
+func (j *fleetJob) fixCommand(fix, clusters []string, settings advice.Settings) string {
 	file := j.file
 	if j.forTimer { // The reader of a timer's message is in another directory.
 		file = j.Fleet.File
-	}
-	settings, _, isKnown := j.Procedure(fix[0], clusters)
-	if !isKnown {
-		return unknownRollout(strings.Join(fix, " "))
 	}
 	return fleetCommandLine([]string{"run", file, cmp.Or(settings.Copy, fix[0])}, slices.Concat(
 		advice.Advice{}.WithSettings(settings).Flags.List(),
@@ -33,54 +45,87 @@ func (j *fleetJob) fixCommand(fix, clusters []string) string {
 	))
 }
 
-// adviseRenewal gives the result of a check or of the status the command that renews the due clusters as the last rollout
-// did, with some more variables.
+// adviseRenewal gives the result of a check or of the status the commands that renew the due clusters, with some more
+// variables. Clusters whose old commands differ get rollouts of their own.
 func (j *fleetJob) adviseRenewal(doc *fleetview.FleetDocument, set ...string) {
-	var due []string
-	for _, c := range doc.Clusters {
-		if c.State == string(fleet.Due) {
-			due = append(due, c.Name)
+	rollouts := j.Rollouts(advice.Renew, advice.Settings{}, dueIn(doc))
+	for i, r := range rollouts {
+		var limit []string
+		if len(rollouts) > 1 {
+			limit = r.Clusters
+		}
+		r.First.Set, r.Second.Set = append(r.First.Set, set...), append(r.Second.Set, set...)
+		if i == 0 {
+			doc.RunCommand, doc.RunLabel = j.rolloutWith(r.First, limit), r.FirstLabel
+		} else {
+			label := strings.TrimSpace(display.Message("and on %s %s", display.Names(r.Clusters, 8), r.FirstLabel))
+			doc.RunOthers = append(doc.RunOthers, display.Message("%s: %s", label, j.rolloutWith(r.First, limit)))
+		}
+		if r.SecondLabel != "" {
+			doc.RunOthers = append(doc.RunOthers, display.Message("%s: %s", display.Message("or %s", r.SecondLabel), j.rolloutWith(r.Second, limit)))
+		}
+		if r.Note != "" {
+			doc.RunOthers = append(doc.RunOthers, display.Message("note: %s", r.Note))
 		}
 	}
-	settings, unused, isKnown := j.Procedure(advice.Renew, due)
-	if !isKnown {
-		doc.RunInWords = unknownRollout(advice.Renew)
-		return
-	}
-	settings.Set = append(settings.Set, set...)
-	doc.RunCommand = j.rolloutWith(settings)
-	if len(unused) > 0 {
-		doc.RunNote = display.Message("note: %s", display.Message("the last renewal also had %s; if every renewal needs that, "+
-			"put it under vars: or overlays: in the inventory", display.Names(unused, 0)))
-	}
 }
 
-// rolloutWithSteps says how to roll the playbook out with the gates and hooks that this command lacks.
-func (j *fleetJob) rolloutWithSteps(lacks fleetview.Lacks) string {
+// differences says how this command differs from the old ones of some clusters. For those that lack gates or hooks, it
+// only has the command with them.
+func (j *fleetJob) differences(clusters []string, lacks fleetview.Lacks) (lines []string) {
 	book, err := launch.ReadPlaybook(j.playbook)
-	if err != nil {
-		return unknownRollout(j.playbook)
+	if err != nil || !procedure.HasProcedure(book.BasedOn.Value) {
+		return nil
 	}
-	settings, _, isKnown := j.Procedure(book.BasedOn.Value, slices.Concat(slices.Collect(maps.Values(lacks))...))
-	if !isKnown || procedure.Settings(settings).IsEmpty() {
-		return unknownRollout(j.playbook)
+	typed := advice.Settings{Overlays: j.docs.Overlays, Vars: j.docs.Vars, Set: j.docs.Set}
+	if book.BasedOn.Value != j.playbook {
+		typed.Copy = j.playbook
 	}
-	typed := procedure.Settings{Overlays: j.docs.Overlays, Vars: j.docs.Vars, Set: j.docs.Set}
-	command := j.rolloutWith(advice.Settings(procedure.Settings(settings).With(typed)))
-	return display.Message("%s: %s", display.Message("to run with those steps"), command)
+	lacking := lacks.Clusters()
+	rollouts := j.Rollouts(book.BasedOn.Value, typed, clusters)
+	for _, r := range rollouts {
+		old, oldLabel, todaysLabel := r.First, r.FirstLabel, r.SecondLabel
+		if slices.Equal(procedure.Settings(r.First).Parts(), procedure.Settings(typed).Lasting(book.BasedOn.Value).Parts()) {
+			old, oldLabel, todaysLabel = r.Second, r.SecondLabel, r.FirstLabel
+		}
+		old.Set = append(old.Set, advice.LastingFor(book.BasedOn.Value, typed.Set, advice.ForWork, advice.Permission, advice.ForRun)...)
+		old.Copy = cmp.Or(old.Copy, book.BasedOn.Value)
+		var limit []string
+		if len(rollouts) > 1 {
+			limit = r.Clusters
+		}
+		switch command := j.rolloutWith(old, limit); {
+		case slices.ContainsFunc(r.Clusters, isAmong(lacking...)):
+			lines = append(lines, display.Message("%s: %s", display.Message("to run with those steps"), command))
+		case r.SecondLabel != "":
+			note := display.Message("compared with the last run on %s, this one goes %s", display.Names(r.Clusters, 8), todaysLabel)
+			lines = append(lines, display.Message("note: %s", display.Message("%s: %s", display.Message("%s; to run %s", note, oldLabel), command)))
+		}
+	}
+	return lines
 }
 
-// rolloutWith returns the command line that rolls the playbook out to the same clusters, with other settings.
-func (j *fleetJob) rolloutWith(settings advice.Settings) string {
+// rolloutWith returns the command line that rolls the playbook out with other settings. Without a limit, it is for the
+// same clusters as this command.
+func (j *fleetJob) rolloutWith(settings advice.Settings, limit []string) string {
 	args := []string{"run", j.file}
 	if playbook := cmp.Or(settings.Copy, j.playbook); playbook != playbookName(nil) {
 		args = append(args, playbook)
 	}
 	kept := slices.DeleteFunc(slices.Clone(rolloutFlags), isAmong("overlay", "vars", "set"))
+	if limit != nil {
+		args = append(args, "--limit", strings.Join(limit, ","))
+		kept = slices.DeleteFunc(kept, isAmong("limit"))
+	}
 	return fleetCommandLine(args, append(j.givenFlags(asGiven, kept...), advice.Advice{}.WithSettings(settings).Flags.List()...))
 }
 
-func unknownRollout(playbook string) string {
-	return display.Message("roll out %s with your own playbook, overlays and variables; no command is shown, "+
-		"because those of the last runs differ between the clusters, or may no longer be right", playbook)
+// dueIn returns the names of the clusters that a rollout would change.
+func dueIn(doc *fleetview.FleetDocument) (due []string) {
+	for _, c := range doc.Clusters {
+		if c.State == string(fleet.Due) {
+			due = append(due, c.Name)
+		}
+	}
+	return due
 }

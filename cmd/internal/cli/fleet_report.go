@@ -75,7 +75,7 @@ func (j *fleetJob) rolloutReport(id string) (*fleetview.RolloutReport, error) {
 	if err != nil {
 		return nil, err
 	}
-	status.AdviseFixes(j.fixCommand)
+	j.adviseFixes(status)
 	r := &fleetview.RolloutReport{Status: status, Operations: map[string][]fleetview.Operation{}, LogProblems: map[string]string{}}
 
 	logged := map[string]map[string][]history.Operation{} // by rollout and cluster

@@ -129,7 +129,7 @@ func (j *fleetJob) rollAndReport(ctx context.Context, order standalone.Order) er
 		return err
 	}
 	doc.RunCommand = order.Command
-	doc.AdviseFixes(j.fixCommand)
+	j.adviseFixes(doc)
 	doc.RollbackCommand = j.undoHaltCommand(doc) // also for the message
 	if order.Undo != "" {
 		standalone.MarkHarm(doc, j.OtherHarm(order.Undo, j.undoCommand))
@@ -356,6 +356,10 @@ func checkFleetTimer(cmd *cobra.Command, std streams, docs documents, opt option
 	if err := j.open(args); err != nil {
 		return err
 	}
-	j.Compiled = func(_ *launch.Job, plan *engine.Plan) { windows.add(plan) }
+	j.Compiled = func(job *launch.Job, plan *engine.Plan) {
+		windows.add(plan)
+		warnings, notes := job.Differences()
+		printDifferences(std, warnings, notes)
+	}
 	return j.examine(cmd.Context(), j.playbook, func(file string) error { return trusted(file, "/etc/certbook") })
 }

@@ -170,10 +170,18 @@ func (l job) confirmPlan(ctx context.Context) error {
 
 // printLacking names the gates and hooks of the site that the run after a plan would lack.
 func (l job) printLacking(plan result) {
-	std := l.prompts.std
+	printDifferences(l.prompts.std, l.Lacks(plan.Result), nil)
+}
+
+// printDifferences prints how a command differs from the old one of its cluster.
+func printDifferences(std streams, warnings, notes []string) {
 	style := std.style(std.err, false)
-	for _, warning := range l.Lacks(plan.Result) {
-		fmt.Fprintln(std.err, display.Fix(display.Line(style.Text(display.Message("warning: %s", warning))), style.Width, 2))
+	show := func(line string) { fmt.Fprintln(std.err, display.Fix(display.Line(style.Text(line)), style.Width, 2)) }
+	for _, note := range notes {
+		show(display.Message("note: %s", note))
+	}
+	for _, warning := range warnings {
+		show(display.Message("warning: %s", warning))
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/timer"
+	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
 	"certbook/schema/foreign"
@@ -145,7 +146,9 @@ func checkTimer(ctx context.Context, std streams, docs documents, opt options, p
 	if err := errors.Join(opt.conn.check(), opt.reporting.check()); err != nil {
 		return err
 	}
-	cluster := docs.examined(std)
+	settings := newJob(std, docs, options{runDir: opt.runDir, cluster: opt.cluster}).settings
+	settings.Lint = true
+	cluster := launch.New(settings)
 	loaded, err := cluster.Load(ctx, playbook)
 	if err != nil {
 		return err
@@ -155,6 +158,8 @@ func checkTimer(ctx context.Context, std streams, docs documents, opt options, p
 		return err
 	}
 	windows.add(plan)
+	warnings, notes := loaded.Differences()
+	printDifferences(std, warnings, notes)
 	var errs []error
 	inv, _ := cluster.Inventory(ctx)                                                      // the plan is made of it
 	for _, name := range append(slices.Sorted(maps.Keys(plan.Documents)), inv.Files...) { // also those that others include

@@ -107,6 +107,7 @@ func (l *Loaded) complete(r Request) []error {
 	)
 	l.narrowOverlays(r)
 	l.dropForeignVariables()
+	l.dropVariablesOfRuns()
 	if !r.Terse {
 		for _, play := range l.Playbook.Plays {
 			r.Notice(AboutRoles(l.Inventory, play.Hosts)...)

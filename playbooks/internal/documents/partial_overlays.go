@@ -3,7 +3,9 @@ package documents
 import (
 	"slices"
 
+	"certbook/playbooks"
 	"certbook/schema"
+	"certbook/schema/advice"
 )
 
 // A site often has one overlay for everything: its variables, its steps at places, and its changes to a renewal.
@@ -61,5 +63,36 @@ func (l *Loaded) dropForeignVariables() {
 	for _, part := range l.partial {
 		l.foreignVars = append(l.foreignVars, part.Vars)
 		part.Vars = l.usedByRun(part.Vars)
+	}
+}
+
+// dropVariablesOfRuns lets a check take the flags of a run. It leaves out the variables of --set and --vars that the
+// check does not use, if a built-in playbook or one of the overlays does. Any other name is still a mistake.
+func (l *Loaded) dropVariablesOfRuns() {
+	if l.BasedOn() != "check" {
+		return
+	}
+	names := variablesOfSteps(l.addedSteps())
+	for _, overlay := range l.written {
+		names = append(names, variablesNamedIn(overlay.Source)...)
+	}
+	all := lastWins(lastWins(l.userVariables()...), l.set)
+	usedByRuns := usedBy(names, all)
+
+	names = variablesOfPlaybook(l.Playbook)
+	book := withFitting(l.Playbook, l.allOverlays())
+	names = append(names, variablesOfSteps(book.Steps())...)
+	for _, placed := range book.Placed {
+		if book.HasPlace(placed.At.Value) {
+			names = append(names, variablesOfSteps(placed.Steps)...)
+		}
+	}
+	usedByCheck := usedBy(names, all)
+	for name := range l.set {
+		_, isDeclared := l.Playbook.Vars[name]
+		isOfRuns := playbooks.Declares(name) || usedByRuns[name].Node != nil || advice.LifetimeOf(name) == advice.Permission
+		if isOfRuns && !isDeclared && usedByCheck[name].Node == nil {
+			delete(l.set, name)
+		}
 	}
 }

@@ -47,26 +47,3 @@ func describePart(file, playbook string, book *schema.Playbook, whole, part *sch
 	}
 	return display.Message("%s is for another playbook, so %s takes only its variables; to apply all of it, add -f %[1]s", file, playbook)
 }
-
-// UsedByOverlays returns the variables of some assignments that a playbook uses because of overlays.
-func UsedByOverlays(playbook string, files, assignments []string) map[string]schema.Value {
-	book, err := ReadPlaybook(playbook)
-	if err != nil {
-		return nil
-	}
-	var overlays []*schema.Overlay
-	var names []string
-	for _, file := range files {
-		overlay, err := ReadOverlay(file)
-		if err != nil {
-			continue
-		}
-		overlays = append(overlays, overlay)
-		if whole, err := book.With(overlay); err == nil {
-			book = whole
-			names = append(names, variablesNamedIn(overlay.Source)...)
-		}
-	}
-	set, _ := schema.ParseSet(assignments) // A run was loaded with these values.
-	return usedBy(append(names, variablesAtPlaces(overlays)...), set)
-}

@@ -84,3 +84,9 @@ func TestWhichVariablesAGateReads(t *testing.T) {
 	own := "version: 1\nname: own\nvars: {link: '${vars.change}'}\nplays: [{name: p, hosts: all, steps: [" + ticketGate("vars.link") + "]}]"
 	assert.Equal(t, set[:1], loadWith(t, writeTemp(t, "own.yaml", own), set).SetForGates())
 }
+
+func TestCheckTakesTheVariablesOfARun(t *testing.T) {
+	overlay := "vars: {team: dev}\ninsert:\n" + atPlace("after_host", printing("tell", "vars.team"))
+	assert.NoError(t, loadWith(t, "check", []string{"team=ops", "validity=90d", "restart=none", "force=true"}, overlay).Validate())
+	assert.ErrorContains(t, loadWith(t, "check", []string{"taem=ops"}, overlay).Validate(), "taem")
+}

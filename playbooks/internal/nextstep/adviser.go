@@ -37,8 +37,7 @@ type Adviser struct {
 
 	Warn string // It is the value of --warn, which no advised command gets.
 
-	HasWorkers        bool     // The inventory has a group of workers.
-	InventoryOverlays []string // Their steps may read variables of --set.
+	HasWorkers bool // The inventory has a group of workers.
 
 	Members []string // The status keeps what it knows of these hosts, even if the run has not seen them.
 
@@ -47,8 +46,7 @@ type Adviser struct {
 	// Restraint is that of [certs.Controller]. It may be nil.
 	Restraint func(certs.Need) advice.Advice
 
-	// Load returns the documents of a playbook with some settings, or nil if they do not compile for this cluster.
-	Load func(playbook string, settings advice.Settings) *documents.Loaded
+	Load procedure.Loader
 
 	// These are needed to compare the run with the procedures of its cluster. Without Docs, advice only has what was typed.
 	Docs      *documents.Loaded
@@ -65,11 +63,10 @@ func (a Adviser) Scope() advice.Scope {
 	if a.Docs == nil {
 		return a.TypedScope()
 	}
-	recall := sync.OnceValues(a.recall)
-	return a.scope(a.Typed, func(playbook string) procedure.Settings {
-		record, _ := recall()
-		return a.advisedSettings(playbook, record, a.Typed)
-	})
+	return a.choosing(a.Typed, sync.OnceValue(func() procedure.Record {
+		record, _ := a.recall()
+		return record
+	}))
 }
 
 // TypedScope is Scope without what earlier runs and a fleet add. It is for the runs that this command starts itself.
@@ -92,12 +89,17 @@ func (a Adviser) scope(in *engine.Invocation, settingsFor func(playbook string) 
 		scope.Without = a.Typed.Limit
 	}
 
-	var known sync.Map // Hundreds of hosts may advise the same playbook.
-	scope.Settings = func(playbook string) advice.Settings {
-		find, _ := known.LoadOrStore(playbook, sync.OnceValue(func() advice.Settings { return advice.Settings(settingsFor(playbook)) }))
-		return find.(func() advice.Settings)()
-	}
+	scope.Settings = remembering(func(playbook string) advice.Settings { return advice.Settings(settingsFor(playbook)) })
 	return scope
+}
+
+// remembering returns a function that finds the result for each playbook only once. Hundreds of hosts may advise the same.
+func remembering[T any](find func(playbook string) T) func(string) T {
+	var known sync.Map
+	return func(playbook string) T {
+		once, _ := known.LoadOrStore(playbook, sync.OnceValue(func() T { return find(playbook) }))
+		return once.(func() T)()
+	}
 }
 
 // Repair returns the command of a repair with the flags of the run. It works in any directory, since it is read later.
@@ -121,10 +123,12 @@ func (a Adviser) Recognize(rep *engine.Report, runs history.Runs) (known status.
 
 // seenIn returns the cluster as a report shows it. If the report is nil, only the cluster's key is known.
 func (a Adviser) seenIn(rep *engine.Report) status.Cluster {
-	if rep == nil {
-		return status.Failed(a.Origin.Invocation, "", time.Now())
+	seen := status.Failed(a.Origin.Invocation, "", time.Now())
+	if rep != nil {
+		seen = status.Of(rep, a.Origin.Invocation, time.Now())
 	}
-	return status.Of(rep, a.Origin.Invocation, time.Now())
+	seen.SetLoader(a.Load)
+	return seen
 }
 
 // isOfCluster returns the function that tells which of some runs belong to the cluster of a report.
@@ -186,15 +190,7 @@ func (a Adviser) Status(end Ending) status.Cluster {
 	if isRun {
 		record = a.withProcedure(record, end.Report)
 	}
-	// Before the first rollout, a fleet's check is the only command that knows the cluster's overlays.
-	introducesFleet := !isRun && len(record.Procedures) == 0 && len(a.Origin.Invocation.SiteOverlays) > 0
-	if introducesFleet {
-		record = record.With(procedure.Procedure{Playbook: advice.Renew, Inventory: a.Origin.Invocation.Inventory, Files: a.SiteFiles()})
-		found.Remember(record)
-	}
-	scope := a.scope(a.Origin.Invocation, func(playbook string) procedure.Settings {
-		return a.advisedSettings(playbook, record, a.Origin.Invocation)
-	})
+	scope := a.choosing(a.Origin.Invocation, func() procedure.Record { return record })
 	var next []advice.Advice
 	if end.NeedsAdvice {
 		next = found.Recommend(end.Report, a.Origin, end.Runs, scope)
@@ -213,6 +209,7 @@ func (a Adviser) found(end Ending) status.Cluster {
 		in.Set = append(slices.Clip(in.Set), "renew_before="+a.Warn)
 	}
 	found := status.Of(end.Report, &in, time.Now())
+	found.SetLoader(a.Load)
 	if end.Check != nil {
 		found.AddCheck(end.Check)
 	}

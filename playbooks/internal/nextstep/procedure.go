@@ -1,16 +1,18 @@
 package nextstep
 
 import (
+	"cmp"
 	"slices"
 
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/internal/procedure"
+	"certbook/playbooks"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
-// This file compares a run with the procedures that its cluster has had, and adds what it lacks to advised commands.
+// This file compares the present command with the old one of its cluster, for advice and for warnings.
 
 // recall returns what is remembered of the commands for the cluster. mayBeMoved is that of [status.Store.Procedures].
 func (a Adviser) recall() (record procedure.Record, mayBeMoved bool) {
@@ -18,109 +20,128 @@ func (a Adviser) recall() (record procedure.Record, mayBeMoved bool) {
 	if a.IsOfFleet {
 		record.Fleet = a.Origin.Invocation.SiteOverlays
 	}
-	for _, p := range record.Procedures {
-		if !p.FromLog {
-			continue
-		}
-		if docs := a.Load(p.Playbook, advice.Settings(p.Settings)); docs != nil {
-			p.Files, p.ForGates, p.FromLog = docs.SiteFiles(), docs.SetForGates(), false
-			p.IsFinished = len(p.ForGates) > 0 && len(record.Pending) == 0 // The log does not tell.
-			record = record.With(p)
-		}
-	}
 	return record, mayBeMoved
 }
 
-// today returns what holds for the cluster's commands now.
-func (a Adviser) today(record procedure.Record) procedure.Today {
-	names := procedure.Variables{}
-	for host := range a.Docs.Inventory.Hosts {
-		for name := range a.Docs.Inventory.VarsOf(host) {
-			names[name] = nil
-		}
-	}
-	return procedure.Today{Disk: procedure.ReadFile, Inventory: a.Origin.Invocation.Inventory, Fleet: record.Fleet, Variables: names, Fit: a.fitted}
+// today returns what holds for the cluster's commands now, if a fleet gives it some overlays.
+func (a Adviser) today(ofFleet []string) procedure.Today {
+	return procedure.Today{Inventory: a.Origin.Invocation.Inventory, Fleet: ofFleet, Loader: a.Load}
 }
 
-// present returns the procedure of this run.
+// present returns the procedure of this run. A run of a repair also has variables that nobody has typed.
 func (a Adviser) present() procedure.Procedure {
 	in := a.Origin.Invocation
 	p := procedure.Procedure{Playbook: in.Identity(), Settings: a.typedSettings(in.Identity(), in), Inventory: in.Inventory, Files: a.SiteFiles()}
-	isThreshold := func(assignment string) bool { return procedure.NameIn(assignment) == "renew_before" } // The status keeps that itself.
-	p.Set = advice.Redacted(slices.DeleteFunc(advice.LastingFor(p.Playbook, p.Set, advice.ForCluster), isThreshold))
+	p.Set = advice.Redacted(advice.LastingFor(p.Playbook, p.Set, advice.ForCluster))
 	p.ForGates = advice.Redacted(advice.LastingFor(p.Playbook, a.Docs.SetForGates(), advice.ForCluster))
+	if typed := a.Origin.Repair.Arguments(); typed != nil {
+		p.Set = slices.DeleteFunc(p.Set, func(assignment string) bool { return !slices.Contains(typed, assignment) })
+	}
 	return p
 }
 
-// lacking returns the gates and hooks that the cluster's runs have had, and that this one does not have.
-func (a Adviser) lacking(record procedure.Record) []procedure.File {
-	playbook := a.Origin.Invocation.BasedOn
-	if !procedure.HasProcedure(playbook) && playbook != "rollback" {
-		return nil
+// compare compares this run with the old command. A rollback only lacks the hooks that follow a change: it skips those
+// before one, and takes the cleanup from its run.
+func (a Adviser) compare(record procedure.Record) procedure.Comparison {
+	in := a.Origin.Invocation
+	if !procedure.HasProcedure(in.BasedOn) && in.BasedOn != "rollback" {
+		return procedure.Comparison{}
 	}
-	return record.Lacking(procedure.Procedure{Playbook: playbook, Files: a.SiteFiles()}, procedure.ReadFile)
+	c := record.Compare(in.BasedOn, a.typedSettings(in.BasedOn, in), a.today(record.Fleet))
+	if in.BasedOn == "rollback" {
+		return procedure.Comparison{Lost: procedure.StepsAt("after_", slices.Concat(c.Lacking, c.Lost))}
+	}
+	return c
 }
 
-// MayLack reports whether it is worth a dry run to find out if [Adviser.Lacks] has something to say.
+// MayLack reports whether it is worth a dry run to find out if [Adviser.Lacks] has a warning.
 func (a Adviser) MayLack() bool {
 	record, mayBeMoved := a.recall()
-	return mayBeMoved && procedure.HasProcedure(a.Origin.Invocation.BasedOn) || len(a.lacking(record)) > 0
+	c := a.compare(record)
+	return mayBeMoved && procedure.HasProcedure(a.Origin.Invocation.BasedOn) || len(c.Lacking)+len(c.Lost) > 0
 }
 
-// Lacks returns the warnings for a run that would change hosts without gates or hooks that the cluster's runs have had.
-// The first names those steps, and the second says how to have them. If Certbook would advise the very same command,
-// there is only a note.
+// Lacks says how a run that would change hosts differs from the old command. If it lacks gates or hooks, the first
+// warning names them, and the second has that command. Steps that no command has, and all other differences, get notes.
 func (a Adviser) Lacks() (warnings, notes []string) {
 	record, _ := a.recall()
-	lacking := a.lacking(record)
-	if len(lacking) == 0 {
-		return nil, nil
+	c, in := a.compare(record), a.Origin.Invocation
+	lacks := func(files []procedure.File) string {
+		return display.Message("this run lacks gates or hooks that the cluster's last run had: %s; "+
+			"to always run them, list the file under overlays: in the inventory", procedure.Describe(files))
 	}
-	in, steps := a.Origin.Invocation, procedure.Describe(lacking)
-	typed := a.typedSettings(in.Identity(), in)
-	advised := record.Advise(in.Identity(), typed.Restoring(lacking, procedure.ReadFile), a.today(record))
-	missing := advised.Without(slices.Concat(typed.Paths(), typed.Set)...)
-	missing.Exchange = ""
-	warning := display.Message("this run lacks gates or hooks that the cluster's last run had: %s; "+
-		"to always run them, list the file under overlays: in the inventory", steps)
-	switch continuesRun := a.Origin.Resumes+a.Origin.Undoes != ""; {
-	case missing.IsEmpty() && record.BeginsRotation(in.Identity()): // A person has decided that, and no advice.
-		return []string{warning, display.Message("no command does this work with all of those steps; " +
+	isNewRun := a.Origin.Resumes+a.Origin.Undoes == ""
+	if !isNewRun {
+		c = procedure.Comparison{Lost: slices.Concat(c.Lacking, c.Lost)}
+	}
+	switch {
+	case len(c.Lacking) > 0:
+		warnings = []string{lacks(c.Lacking), a.withOldCommand(display.Message("to run with those steps"), c)}
+	case len(c.Lost) > 0 && isNewRun && record.BeginsRotation(in.Identity()): // A person has decided that, and no advice.
+		return []string{lacks(c.Lost), display.Message("no command does this work with all of those steps; " +
 			"to give them to every new run, move them to hook points in an overlay")}, nil
-	case continuesRun, missing.IsEmpty():
-		return nil, []string{display.Message("note: this run goes without these steps of the cluster's last run: %s; "+
-			"every run has the steps that the inventory's overlays insert at hook points", steps)}
-	case in.Fleet != "": // A command for this cluster alone would bypass the waves.
-		arguments := advice.Run(missing.Copy).WithSettings(advice.Settings(missing)).Arguments()[1:]
-		return []string{warning, display.Message("to have those steps, add this to the command of the rollout: %s", string(advice.Join(arguments...)))}, nil
 	}
-	run := advice.Run(in.Identity(), in.Set...)
+	if len(c.Lost) > 0 {
+		notes = append(notes, display.Message("this run goes without these steps of the cluster's last run: %s; "+
+			"every run has the steps that the inventory's overlays insert at hook points", procedure.Describe(c.Lost)))
+	} else if note := c.NoteOnMissing(); note != "" {
+		notes = append(notes, note)
+	}
+	if c.DiffersBesidesSteps() {
+		note := display.Message("compared with the cluster's last run, this one goes %s", c.TodaysLabel())
+		if len(warnings) == 0 {
+			note = a.withOldCommand(display.Message("%s; to run %s", note, c.OldLabel()), c)
+		}
+		notes = append(notes, note)
+	}
+	return warnings, notes
+}
+
+// withOldCommand returns a text, and the command that does the work of this run with the old settings. A rollout only
+// gets the arguments, because a command for this cluster alone would bypass the waves.
+func (a Adviser) withOldCommand(text string, c procedure.Comparison) string {
+	in := a.Origin.Invocation
+	if in.Fleet != "" {
+		old := advice.Settings(c.Old.Without(in.SiteOverlays...))
+		arguments := advice.Run(cmp.Or(old.Copy, in.Identity())).WithSettings(old).Arguments()[1:]
+		return display.Message("%s, roll out: %s", text, string(advice.Join(arguments...)))
+	}
+	run := advice.Run(in.Identity(), advice.LastingFor(in.Identity(), in.Set, advice.ForWork, advice.Permission, advice.ForRun)...)
 	run.Limit, run.BreakLock = in.Limit, a.BreakLock
-	command := a.scope(in, func(string) procedure.Settings { return advised }).ForUser().Again(run)
-	return []string{warning, command.After(display.Message("to run with those steps")).String()}, nil
+	return a.scope(in, func(string) procedure.Settings { return c.Old }).ForUser().Again(run).After(text).String()
 }
 
-// Unused returns a note on what the last renewal had besides that which a check advises, or nothing.
-func (a Adviser) Unused(check *engine.Report) []string {
-	if a.IsOfFleet || !slices.ContainsFunc(check.Route, advice.Step.IsAutomatic) { // A fleet has one note for all clusters.
-		return nil
-	}
-	record, _ := a.recall()
-	unused := record.Unused(a.typedSettings(advice.Renew, a.Typed), a.today(record))
-	if len(unused) == 0 {
-		return nil
-	}
-	return []string{display.Message("note: %s", display.Message("the last renewal also had %s; if every renewal needs that, "+
-		"put it under vars: or overlays: in the inventory", display.Names(unused, 0)))}
+// choosing returns the scope of the run with the paths of an invocation, and with the old command of its cluster. The
+// run's own playbook is advised as it was typed, unless that lacks gates or hooks.
+func (a Adviser) choosing(in *engine.Invocation, recall func() procedure.Record) advice.Scope {
+	choose := remembering(func(playbook string) advice.Choice {
+		typed := a.typedSettings(playbook, in)
+		if !isBuiltIn(playbook) || !procedure.HasProcedure(playbook) {
+			return advice.Choice{First: advice.Settings(typed)}
+		}
+		return recall().Choose(playbook, typed, a.today(recall().Fleet))
+	})
+	scope := a.scope(in, func(playbook string) procedure.Settings {
+		if playbook == in.Identity() && len(a.compare(recall()).Lacking) == 0 {
+			return a.typedSettings(playbook, in)
+		}
+		return procedure.Settings(choose(playbook).First)
+	})
+	scope.Choice = choose
+	return scope
 }
 
-// advisedSettings returns the settings with which a playbook is advised: those of the cluster's procedures, and those of
-// this run. The run's own playbook is advised as it was typed, unless that lacks gates or hooks.
-func (a Adviser) advisedSettings(playbook string, record procedure.Record, in *engine.Invocation) procedure.Settings {
-	typed := a.typedSettings(playbook, in)
-	isComplete := playbook == in.Identity() && len(a.lacking(record)) == 0
-	if isComplete || !isBuiltIn(playbook) || !procedure.HasProcedure(playbook) {
-		return typed
+// typedSettings returns what a playbook takes of the settings that a run was given. Those of a prune or a rollback were
+// meant for that command alone.
+func (a Adviser) typedSettings(playbook string, in *engine.Invocation) procedure.Settings {
+	own := procedure.Procedure{Playbook: in.Identity(), Settings: procedure.Settings(status.SettingsOf(in))}
+	own.Overlays = in.Overlays
+	isForItself := playbook != advice.CheckOnly && (in.BasedOn == "prune" || in.BasedOn == "rollback")
+	if playbook != own.Playbook && (isForItself || !isBuiltIn(playbook)) {
+		return procedure.Settings{}
 	}
-	return record.Advise(playbook, typed, a.today(record))
+	today := a.today(in.SiteOverlays)
+	return today.WithFleet(playbook, today.Fit(playbook, own))
 }
+
+func isBuiltIn(playbook string) bool { return slices.Contains(playbooks.Names(), playbook) }

@@ -2,6 +2,7 @@ package nextstep
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -32,7 +33,7 @@ func TestRunThatLacksAGateGetsTheCommandWithIt(t *testing.T) {
 
 	a.Typed.Fleet = "all"
 	warnings, _ = a.Lacks()
-	assert.Equal(t, "to have those steps, add this to the command of the rollout: -f window", s.short(warnings[1:]...))
+	assert.Equal(t, "to run with those steps, roll out: renew -f window -f smoke", s.short(warnings[1:]...))
 
 	for _, command := range []string{"renew window smoke", "check", "prune"} {
 		warnings, notes = s.adviser(command).Lacks()
@@ -74,75 +75,89 @@ func TestUnknownInventoryMayBeOfAClusterWithGates(t *testing.T) {
 	}
 }
 
-func TestOnlyAdviceTakesTheStepsOfEarlierRuns(t *testing.T) {
+func TestRunGetsOneNoteOnOtherDifferences(t *testing.T) {
 	s := newSite(t)
-	s.conclude(s.adviser("renew smoke long team=dev"), Ending{Report: changed()})
+	s.conclude(s.adviser("renew long keep_for=1y"), Ending{Report: changed()})
+	warnings, notes := s.adviser("renew force=true").Lacks()
+	assert.Empty(t, warnings)
+	require.Len(t, notes, 1)
+	assert.Regexp(t, `without long \(sets validity\) and keep_for; to run as on .*: certbook run renew --set force=true .*-f long --set keep_for=1y`,
+		s.short(notes...))
+
+	s.addToInventory("vars: {validity: 1825d, keep_for: 365d}")
+	_, notes = s.adviser("renew").Lacks()
+	assert.Empty(t, notes)
+}
+
+func TestLoadedDocumentsDecideTheChoice(t *testing.T) {
+	for _, c := range []struct{ old, inventory, first, label, outdated string }{
+		{"patient", "", "patient", "without patient (changes gate)", "patient"},
+		{"incident", "", "", "without incident (turns off backup_kubernetes)", ""},
+		{"window thaw", "", "", "without thaw (turns off window)", ""},
+		{"restart=none", "", "", "without restart", ""},
+		{"smoke team=dev", "overlays: [smoke]", "", "without team", ""},
+		{"window long", "overlays: [window, long]", "", "", ""},
+		{"validity=5y", "vars: {validity: 90d}", "", "without validity", ""},
+		{"ticket change=1", "", "ticket change=REDACTED", "without ticket (your steps ticket) and change", "change=REDACTED"},
+		{"frozen stage=prod", "overlays: [frozen]", "frozen stage=REDACTED", "without frozen (your steps freeze) and stage", "stage=REDACTED"},
+	} {
+		s := newSite(t)
+		s.conclude(s.adviser("renew "+c.old), Ending{Report: changed()})
+		s.addToInventory(c.inventory)
+		choice := s.adviser("check").Scope().Choice("renew")
+		assert.Equal(t, c.first, s.shown(procedure.Settings(choice.First)), "%+v", c)
+		assert.Equal(t, c.outdated, s.short(choice.First.Outdated...), "%+v", c)
+		assert.Contains(t, []string{choice.FirstLabel, choice.SecondLabel}, c.label, "%+v", c)
+	}
+}
+
+func TestOnlyAdviceHasTheOldCommand(t *testing.T) {
+	s := newSite(t)
+	s.conclude(s.adviser("renew window long"), Ending{Report: changed()})
 	check := s.adviser("check")
 	advised := func(scope advice.Scope, playbook string) string {
 		return s.shown(procedure.Settings(scope.Settings(playbook)))
 	}
-	assert.Equal(t, "smoke", advised(check.Scope(), "renew"), "the inventory has the variable team")
-	assert.Equal(t, "smoke", advised(check.Scope(), "recover"))
+	assert.Equal(t, "window long", advised(check.Scope(), "recover"))
 	assert.Empty(t, advised(check.Scope(), "prune"))
 	assert.Empty(t, advised(check.Scope(), "ours.yaml"))
 	assert.Empty(t, advised(check.TypedScope(), "renew"))
-	assert.Equal(t, "smoke restart=none", advised(s.adviser("renew restart=none").Scope(), "renew"))
+	assert.Equal(t, "window", advised(s.adviser("renew window").Scope(), "renew"), "a run with all steps is advised as it was typed")
 }
 
-func TestCompleteRunIsAdvisedAsItWasTyped(t *testing.T) {
+func TestComparisonStartsNoPlugin(t *testing.T) {
 	s := newSite(t)
-	s.conclude(s.adviser("renew ticket change=1"), Ending{Report: changed()})
-	assert.Empty(t, s.adviser("renew ticket").Scope().Settings("renew").Set)
-	assert.Equal(t, []string{"change=REDACTED"}, s.adviser("check").Scope().Settings("renew").Outdated)
+	t.Setenv("HOME", s.dir)
+	program := s.path(".config/certbook/actions/certbook-action-spy")
+	require.NoError(t, os.MkdirAll(filepath.Dir(program), 0o700))
+	require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\n: >\"$0.started\"\n"), 0o700)) // #nosec G306 -- A plugin is a program.
+	s.conclude(s.adviser("renew plugin"), Ending{Report: changed()})
+	assert.Equal(t, "without plugin (your steps ours)", s.adviser("check").Scope().Choice("renew").SecondLabel)
+	assert.NoFileExists(t, program+".started")
+
+	require.Error(t, s.adviser("renew plugin").Docs.Validate())
+	assert.FileExists(t, program+".started", "a run starts it")
 }
 
-func TestCheckNamesWhatItsAdviceLeavesOut(t *testing.T) {
+func TestOnlyTodaysFileOfAFleetCounts(t *testing.T) {
 	s := newSite(t)
-	s.conclude(s.adviser("renew window long"), Ending{Report: changed()})
-	check, due := s.adviser("check"), &engine.Report{Route: []advice.Step{{Kind: advice.KindRoutine}}}
-	assert.Contains(t, s.short(check.Unused(due)...), "the last renewal also had long;")
-	assert.Empty(t, check.Unused(&engine.Report{}), "nothing is advised")
-	assert.Empty(t, s.adviser("check long").Unused(due))
-	check.IsOfFleet = true
-	assert.Empty(t, check.Unused(due))
-}
-
-func TestFleetsCheckIntroducesItsOverlays(t *testing.T) {
-	s := newSite(t)
-	check := s.adviser("check window")
-	assert.Empty(t, s.conclude(check, Ending{Report: ended(engine.OutcomeOK)}).Procedures)
-
-	check.Typed.SiteOverlays, check.Typed.Overlays, check.IsOfFleet = check.Typed.Overlays, nil, true
-	p, _ := s.conclude(check, Ending{Report: ended(engine.OutcomeOK)}).Of("renew")
-	assert.True(t, p.HasSteps())
+	check := s.adviser("check")
+	check.Typed.SiteOverlays, check.IsOfFleet = []string{s.path("window")}, true
+	s.conclude(check, Ending{Report: ended(engine.OutcomeOK)})
 	assert.Empty(t, check.TypedScope().Settings("renew").Overlays)
+	warnings, _ := s.adviser("renew").Lacks()
+	assert.Contains(t, s.short(warnings...), "window (window)")
 
 	check.Typed.SiteOverlays = []string{s.path("smoke")}
 	record, _ := check.recall()
-	assert.Equal(t, "smoke", s.short(record.Fleet...), "today's file of the fleet counts")
+	assert.Equal(t, "smoke", s.short(record.Fleet...))
 }
 
-func TestProcedureOfALogGetsItsStepsAndTickets(t *testing.T) {
-	s := newSite(t)
-	run := &history.Run{ID: "R", Origin: s.adviser("renew ticket change=1").Origin, Outcome: engine.OutcomeOK, Started: changed().Run.Started}
-	check := s.adviser("check")
-	check.EarlierRuns = func() history.Runs { return history.Runs{run} }
-	record, _ := check.recall()
-	p, _ := record.Of("renew")
-	assert.Equal(t, "ticket (ticket)", s.short(procedure.Describe(p.Files)))
-	assert.Equal(t, []string{"change=1"}, p.ForGates)
-	assert.True(t, p.IsFinished)
-	assert.False(t, p.FromLog)
-}
-
-func TestProcedureOfALogGetsItsStepsBehindAStoredOne(t *testing.T) {
+func TestCommandOfALogLosesItsTicket(t *testing.T) {
 	s := newSite(t)
 	s.conclude(s.adviser("renew"), Ending{Report: changed()})
 	killed := &history.Run{ID: "R", Origin: s.adviser("extend-ca ticket change=1").Origin, Started: time.Now().Add(time.Hour)}
 	check := s.adviser("check")
 	check.EarlierRuns = func() history.Runs { return history.Runs{killed} }
-	record, _ := check.recall()
-	require.Len(t, record.Procedures, 2)
-	p, _ := record.Of("extend-ca")
-	assert.Equal(t, "ticket (ticket)", s.short(procedure.Describe(p.Files)))
+	assert.Equal(t, "ticket change=REDACTED", s.shown(procedure.Settings(check.Scope().Settings("renew"))))
 }

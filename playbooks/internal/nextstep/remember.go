@@ -17,16 +17,18 @@ func (a Adviser) withProcedure(record procedure.Record, rep *engine.Report) proc
 	if !procedure.HasProcedure(a.Origin.Invocation.BasedOn) || a.Origin.Undoes != "" {
 		return record
 	}
-	run := procedure.Run{
-		Procedure:  a.present(),
-		HasChanged: hasChangedHosts(rep),
-		IsHeldBack: len(rep.Holds()) > 0,
-		HasFailed:  rep.Outcome != engine.OutcomeOK,
-		IsRepair:   a.Origin.Repair.HasCommand(),
+	p := a.present()
+	p.Date, p.IsFinished, p.Waits = rep.Run.Started.UTC(), !a.leavesWork(rep), waitsForCA(rep)
+	known, isKnown := record.Of(p.Playbook)
+	switch {
+	case a.Origin.Repair.HasCommand() && (p.IsEmpty() || known.Copy != ""): // An emergency ends no procedure, and cannot run a copy.
+		return record
+	case hasChangedHosts(rep), len(rep.Holds()) > 0:
+		return record.WithLast(p)
+	case !isKnown && p.HasSteps(): // A timer shows its gates long before there is an old command.
+		return record.With(p)
 	}
-	run.IsFinished = !a.leavesWork(rep)
-	run.Waits = waitsForCA(rep)
-	return record.After(run, a.today(record))
+	return record
 }
 
 // hasChangedHosts reports whether a run has got as far as a change, even if that was rolled back.
@@ -58,8 +60,11 @@ func (a Adviser) leavesWork(rep *engine.Report) bool {
 // withWork returns the record without the pending work that a run has done, and with that which it has left. next is
 // what the run has recommended.
 func (a Adviser) withWork(record procedure.Record, rep *engine.Report, next []advice.Advice) procedure.Record {
-	in, work := a.Origin.Invocation, a.work(record, rep)
 	isDone := !hasEndedEarly(rep)
+	if isDone && len(record.Pending) == 0 { // That spares loading the documents again.
+		return record
+	}
+	in, work := a.Origin.Invocation, a.work(rep)
 	mayBeRepeated := slices.ContainsFunc(next, func(step advice.Advice) bool { return step.Runs(work.Playbook, in.SavedPlan) })
 	leavesNothing := rep.Outcome == engine.OutcomeUnchanged || rep.Outcome == engine.OutcomeReverted
 	switch {
@@ -90,15 +95,12 @@ func (a Adviser) dismisses(rep *engine.Report) bool {
 }
 
 // work returns what the run was to do.
-func (a Adviser) work(record procedure.Record, rep *engine.Report) procedure.Work {
+func (a Adviser) work(rep *engine.Report) procedure.Work {
 	in := a.Origin.Invocation
 	work := procedure.Work{Playbook: in.Identity(), Name: a.Docs.Playbook.Name.Value, Limit: in.Limit, Hosts: rep.Order, Run: rep.Run.ID}
-	work.Settings = a.typedSettings(work.Playbook, in)
-	if hasEndedEarly(rep) { // The command that repeats it must not lack anything.
-		work.Settings = a.advisedSettings(work.Playbook, record, in)
-	}
+	work.Inventory, work.Settings = in.Inventory, a.typedSettings(work.Playbook, in)
 	work.Set = advice.Redacted(work.Set)
 	isOfSite := func(assignment string) bool { return !playbooks.Declares(procedure.NameIn(assignment)) }
-	work.Widens = slices.DeleteFunc(advice.LastingFor(work.Playbook, work.Set, advice.ForCluster), isOfSite)
-	return work.Described(in.Inventory, procedure.ReadFile)
+	work.BuiltInSet = slices.DeleteFunc(advice.LastingFor(work.Playbook, work.Set, advice.ForCluster), isOfSite)
+	return work.Described(a.today(nil))
 }

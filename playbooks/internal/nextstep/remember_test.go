@@ -100,13 +100,13 @@ func TestWhichRunsEndPendingWork(t *testing.T) {
 	}
 }
 
-func TestPendingWorkHasTheGatesThatItsRunHasLacked(t *testing.T) {
+func TestPendingWorkKeepsTheCommandThatWasTyped(t *testing.T) {
 	s := newSite(t)
 	s.conclude(s.adviser("renew window"), Ending{Report: changed()})
 	record := s.conclude(s.adviser("renew force=true"), Ending{Report: heldBack()})
 	require.Len(t, record.Pending, 1)
-	assert.Equal(t, "window force=true", s.shown(record.Pending[0].Settings))
-	assert.Equal(t, []string{"force=true"}, record.Pending[0].Asks)
+	assert.Equal(t, "force=true", s.shown(record.Pending[0].Settings))
+	assert.Equal(t, []string{"force=true"}, record.Pending[0].Requests)
 
 	closing := s.adviser("check")
 	assert.Len(t, s.conclude(closing, Ending{Report: ended(engine.OutcomeOK)}).Pending, 1)
@@ -118,7 +118,8 @@ func TestWhichRunsReplaceTheProcedure(t *testing.T) {
 	s := newSite(t)
 	record := s.adviser("renew long").withProcedure(procedure.Record{}, changed())
 	replaces := func(a Adviser, rep *engine.Report) bool {
-		return a.withProcedure(record, rep).Behind("renew")[0].IsEmpty()
+		old, _ := a.withProcedure(record, rep).Old("renew")
+		return old.IsEmpty()
 	}
 	renewal := s.adviser("renew")
 	assert.True(t, replaces(renewal, changed()))
@@ -131,6 +132,8 @@ func TestWhichRunsReplaceTheProcedure(t *testing.T) {
 	repair.Origin.Repair.Verb, rollback.Origin.Undoes = advice.VerbRepair, "R"
 	assert.False(t, replaces(repair, changed()))
 	assert.False(t, replaces(rollback, changed()))
+	assert.Equal(t, record, s.adviser("renew window").withProcedure(record, ended(engine.OutcomeOK)), "it had nothing to do")
+	assert.Len(t, s.adviser("renew window").withProcedure(procedure.Record{}, ended(engine.OutcomeOK)).Procedures, 1)
 	assert.Equal(t, record, s.adviser("prune").withProcedure(record, changed()))
 	assert.Empty(t, renewal.withProcedure(procedure.Record{}, ended(engine.OutcomeUnchanged)).Procedures)
 }
@@ -156,7 +159,7 @@ func TestProcedureIsOnlyFinishedIfNoWorkIsLeft(t *testing.T) {
 		"a gate of the site":          {report: waiting(true)},
 		"an external CA":              {report: waiting(false), waits: true},
 	} {
-		a := s.adviser("renew")
+		a := s.adviser("renew window")
 		a.Typed.Limit = c.limit
 		p, isKnown := a.withProcedure(procedure.Record{}, c.report).Of("renew")
 		assert.True(t, isKnown, name)
@@ -170,7 +173,8 @@ func TestProcedureOnlyKeepsWhatLastsForTheCluster(t *testing.T) {
 	a := s.adviser("renew ticket change=1 force=true renew_before=90d ignore_window=true restart=none")
 	assert.Empty(t, s.conclude(a, Ending{Report: changed(), IsCheck: true}).Procedures, "a check is no run")
 	p, _ := s.conclude(a, Ending{Report: changed()}).Of("renew")
-	assert.Equal(t, "ticket change=1 restart=none", s.shown(p.Settings))
+	assert.Equal(t, "ticket change=1 renew_before=90d restart=none", s.shown(p.Settings))
+	assert.False(t, p.Date.IsZero())
 	assert.Equal(t, []string{"change=1"}, p.ForGates)
 	assert.Equal(t, s.path("inventory"), p.Inventory)
 }

@@ -1,24 +1,12 @@
 package nextstep
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
-	"certbook/playbooks/internal/documents"
-	"certbook/schema/advice"
+	"certbook/actions/status"
 )
-
-// compilingWithout returns an [Adviser.Load] that fails with a file, or always if that is "".
-func compilingWithout(file string) func(string, advice.Settings) *documents.Loaded {
-	return func(_ string, settings advice.Settings) *documents.Loaded {
-		if file == "" || slices.Contains(settings.Overlays, file) {
-			return nil
-		}
-		return &documents.Loaded{}
-	}
-}
 
 func TestWhatAPlaybookTakesOfACommand(t *testing.T) {
 	s := newSite(t)
@@ -41,20 +29,13 @@ func TestWhatAPlaybookTakesOfACommand(t *testing.T) {
 func TestFileThatDoesNotFitTakesNoOtherWithIt(t *testing.T) {
 	s := newSite(t)
 	a := s.adviser("renew window patient ticket long change=1")
-	for unfit, want := range map[string]string{
-		s.path("patient"): "window ticket long change=1",
-		s.path("ticket"):  "window patient long",
-		"":                "window ticket long change=1",
-	} {
-		a.Load = compilingWithout(unfit)
-		assert.Equal(t, want, s.shown(a.typedSettings("recover", a.Typed)), unfit)
-	}
+	assert.Equal(t, "window ticket long change=1", s.shown(a.typedSettings("recover", a.Typed)))
 }
 
 func TestVariableIsKeptForAnOverlayOfTheInventory(t *testing.T) {
 	s := newSite(t)
+	s.addToInventory("overlays: [ticket]")
 	a := s.adviser("renew change=1")
-	a.InventoryOverlays = []string{s.path("ticket")}
 	assert.Equal(t, "change=1", s.shown(a.typedSettings("recover", a.Typed)))
 }
 
@@ -62,8 +43,7 @@ func TestFleetsOverlayForAnotherPlaybookIsNotRepeated(t *testing.T) {
 	s := newSite(t)
 	a := s.adviser("recover")
 	a.Typed.SiteOverlays = []string{s.path("patient"), s.path("window")}
-	assert.Equal(t, "patient window", s.shown(a.typedSettings("recover", a.Typed)))
-	a.Load = compilingWithout(s.path("patient"))
+	assert.Equal(t, "patient window", s.shown(a.typedSettings("renew", a.Typed)))
 	assert.Equal(t, "window", s.shown(a.typedSettings("recover", a.Typed)))
 }
 
@@ -77,7 +57,7 @@ func TestOnlyItsOwnPlaybookIsAdvisedAsACopy(t *testing.T) {
 
 func TestOnlyAChosenExchangeIsRepeated(t *testing.T) {
 	a := newSite(t).adviser("renew")
-	for exchange, want := range map[string]string{"/srv/" + DefaultExchange: "", "/srv/pki": "/srv/pki"} {
+	for exchange, want := range map[string]string{"/srv/" + status.DefaultExchange: "", "/srv/pki": "/srv/pki"} {
 		a.Typed.Exchange = exchange
 		assert.Equal(t, want, a.typedSettings("renew", a.Typed).Exchange)
 	}

@@ -2,6 +2,7 @@ package nextstep
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,16 +17,20 @@ import (
 	"certbook/engine/history"
 	"certbook/internal/procedure"
 	"certbook/playbooks/internal/documents"
-	"certbook/schema/advice"
 )
 
 // siteDocuments has the files of a site by their names, without their versions.
 var siteDocuments = map[string]string{
 	"inventory": "hosts: {m1: {}, m2: {vars: {team: ops}}}\ngroups: {masters: {hosts: [m1, m2]}}",
-	"window":    "insert: [{at: before_run, steps: [{id: window, action: maintenance-window, with: {open: [sun]}}]}]",
+	"window":    "insert: [{at: before_run, steps: [{id: window, action: maintenance-window, with: {zone: UTC, open: [{days: [sun]}]}}]}]",
 	"ticket":    "insert: [{at: before_run, steps: [{id: ticket, action: assert, with: {that: '${vars.change != 0}', attention: true}}]}]",
 	"smoke":     "insert: [{at: after_host, steps: [{id: smoke, action: print, with: {message: '${vars.team}'}}]}]",
 	"patient":   "steps: [{id: gate, timeout: 1h}]",
+	"incident":  "steps: [{id: backup_kubernetes, off: incident}]",
+	"frozen":    "vars: {stage: test}\ninsert: [{at: before_run, steps: [{include: freeze}]}]",
+	"freeze":    "steps: [{id: freeze, action: postpone, when: 'vars.stage == \"prod\"', with: {reason: frozen}}]",
+	"thaw":      "steps: [{id: window, off: incident}]",
+	"plugin":    "insert: [{at: after_host, steps: [{id: ours, action: spy}]}]",
 	"long":      "vars: {validity: 5y}",
 }
 
@@ -33,10 +38,12 @@ var siteDocuments = map[string]string{
 type site struct {
 	t   *testing.T
 	dir string
+
+	outlines map[string]procedure.Outline
 }
 
 func newSite(t *testing.T) site {
-	s := site{t, t.TempDir()}
+	s := site{t, t.TempDir(), map[string]procedure.Outline{}}
 	for name, text := range siteDocuments {
 		require.NoError(t, os.WriteFile(s.path(name), []byte("version: 1\n"+text+"\n"), 0o600))
 	}
@@ -44,6 +51,10 @@ func newSite(t *testing.T) site {
 }
 
 func (s site) path(name string) string { return filepath.Join(s.dir, name) }
+
+func (s site) addToInventory(keys string) {
+	require.NoError(s.t, os.WriteFile(s.path("inventory"), []byte("version: 1\n"+siteDocuments["inventory"]+"\n"+keys), 0o600))
+}
 
 // short joins some texts, and leaves out the directory of the site.
 func (s site) short(texts ...string) string {
@@ -65,22 +76,39 @@ func (s site) adviser(command string) Adviser {
 			in.Overlays = append(in.Overlays, s.path(word))
 		}
 	}
-	docs := s.load(in.Playbook, advice.Settings{Overlays: in.Overlays, Set: in.Set})
-	require.NotNil(s.t, docs, command)
+	docs, err := s.load(in.Playbook, procedure.Settings{Overlays: in.Overlays, Set: in.Set})
+	require.NoError(s.t, err, command)
 	return Adviser{
 		Origin: engine.Origin{Invocation: in}, Typed: in, Runs: history.Dir(s.path("runs")),
-		Load: s.load, Docs: docs, SiteFiles: sync.OnceValue(docs.SiteFiles),
+		Load: s.outline, Docs: docs, SiteFiles: sync.OnceValue(docs.SiteFiles),
 		Seen:        func() *engine.Report { return nil },
 		EarlierRuns: func() history.Runs { return nil },
 	}
 }
 
-func (s site) load(playbook string, settings advice.Settings) *documents.Loaded {
-	docs, _ := documents.Load(documents.Request{
-		Playbook: cmp.Or(settings.Copy, playbook), Overlays: settings.Overlays, Set: settings.Set,
+func (s site) load(playbook string, settings procedure.Settings) (*documents.Loaded, error) {
+	return documents.Load(documents.Request{
+		Playbook: cmp.Or(settings.Copy, playbook), Overlays: settings.Overlays, Set: settings.Set, Lint: true,
 		Inventory: documents.InventorySource{Inventory: s.path("inventory")}.Read, Notice: func(...string) {},
 	})
-	return docs
+}
+
+// outline is the loader of the site. Only a change of the inventory makes it load a command again.
+func (s site) outline(playbook string, settings procedure.Settings) (procedure.Outline, error) {
+	inventory, _ := os.ReadFile(s.path("inventory"))
+	key := fmt.Sprint(playbook, settings, string(inventory))
+	if outline, isKnown := s.outlines[key]; isKnown {
+		return outline, nil
+	}
+	docs, err := s.load(playbook, settings)
+	if err != nil {
+		return procedure.Outline{}, err
+	}
+	outline, err := docs.Outline()
+	if err == nil {
+		s.outlines[key] = outline
+	}
+	return outline, err
 }
 
 // conclude saves the status after a run, and returns what a later command recalls.

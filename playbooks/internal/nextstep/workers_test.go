@@ -12,7 +12,6 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
-	"certbook/playbooks/internal/documents"
 	"certbook/schema/advice"
 )
 
@@ -45,7 +44,6 @@ func TestWarnOfWorkers(t *testing.T) {
 		}
 		in := &engine.Invocation{Playbook: advice.Renew, Inventory: "hosts.yaml"}
 		adviser := Adviser{Origin: engine.Origin{Invocation: in}, Typed: in, Runs: history.Dir(t.TempDir()), HasWorkers: c.inInventory != nil}
-		adviser.Load = func(string, advice.Settings) *documents.Loaded { return &documents.Loaded{} }
 		if len(c.inInventory) > 0 {
 			known := status.Failed(in, "", time.Now())
 			known.Hosts = []overview.HostCheck{{Host: "m1", Expiry: &expiry}, workerWithDaysLeft("w1", 10), workerWithDaysLeft("renewed", 300)}

@@ -26,13 +26,13 @@ type member struct {
 // scope returns the flags for the cluster. It is false if its documents cannot be read.
 func (m member) scope() (scope advice.Scope, basedOn string, isKnown bool) {
 	o := m.cluster(m.of).Options
-	o.Lint, o.Notices, o.SignKey = true, nil, ""
+	o.Lint, o.Notices, o.SignKey, o.Identities = true, nil, "", nil
 	job, err := launch.New(o).Load(context.Background(), cmp.Or(m.playbook, advice.CheckOnly))
 	if err != nil {
 		return advice.Scope{Hosts: []string{"-i", m.of.Inventory}}, "", false
 	}
 	scope = job.Scope()
-	scope.Cluster, scope.RunDir = "", ""
+	scope.Cluster, scope.RunDir, scope.Access = "", "", new(m.cluster(m.of).Options).AccessFlags()
 	if m.RunDir != launch.DefaultRunDir() { // A command finds the procedures of the fleets in its run directory.
 		scope.RunDir = m.RunDir
 	}
@@ -52,39 +52,67 @@ func (m member) Renew() advice.Advice {
 	case !isKnown:
 		return advice.Advice{}
 	case basedOn == advice.Renew, basedOn == "":
-		return scope.Again(advice.Run(cmp.Or(basedOn, StoredName(m.playbook)), set...))
+		run := advice.Run(cmp.Or(basedOn, StoredName(m.playbook)))
+		return scope.Again(advice.Run(run.Playbook, advice.LastingFor(run.Playbook, set, advice.ForWork, advice.Permission, advice.ForRun)...))
 	}
 	return scope.Complete(advice.Run(advice.Renew))
 }
 
-// Procedure returns the settings with which a built-in playbook was rolled out to some clusters, without the overlays
-// that the fleet names. It is false if they differ between the clusters, or cannot be repeated. unused is what their
-// last renewals had besides.
-func (c *Controller) Procedure(playbook string, names []string) (_ advice.Settings, unused []string, isKnown bool) {
-	var found []procedure.Settings
+// Rollout is the commands for some clusters that have had the same old one. They lack the overlays that the fleet names.
+type Rollout struct {
+	advice.Choice
+	Clusters []string
+}
+
+// Rollouts returns how a built-in playbook is rolled out to some clusters, with the settings that were typed for it.
+// Clusters without an old command go with the first of the others.
+func (c *Controller) Rollouts(playbook string, typed advice.Settings, names []string) []Rollout {
+	var rollouts []Rollout
+	var unknown []string
 	for _, of := range c.Fleet.Clusters {
 		if !slices.Contains(names, of.Name) {
 			continue
 		}
-		runs, _ := history.Dir(c.Dir(of.Name)).Runs() // Rollouts report the logs that cannot be read.
-		seen := status.Failed(&engine.Invocation{Cluster: of.Name, Inventory: of.Inventory}, "", time.Now())
-		record, _ := status.In(c.Dir(of.Name)).Procedures(seen, runs)
-		if len(record.Behind(playbook)) == 0 {
-			continue
+		choice, isKnown := c.choiceFor(of, playbook, typed)
+		i := slices.IndexFunc(rollouts, func(r Rollout) bool { return haveSameCommands(r.Choice, choice) })
+		switch {
+		case !isKnown:
+			unknown = append(unknown, of.Name)
+		case i < 0:
+			rollouts = append(rollouts, Rollout{choice, []string{of.Name}})
+		default:
+			rollouts[i].Clusters = append(rollouts[i].Clusters, of.Name)
 		}
-		today := procedure.Today{Disk: procedure.ReadFile, Inventory: of.Inventory, Fleet: of.Overlays, Fit: member{c, of}.fit}
-		unused = append(unused, record.Unused(procedure.Settings{}, today)...)
-		found = append(found, record.Advise(playbook, procedure.Settings{}, today).Without(of.Overlays...))
 	}
-	all, isKnown := procedure.Common(found)
-	return advice.Settings(all), slices.Compact(slices.Sorted(slices.Values(unused))), isKnown
+	if len(rollouts) == 0 {
+		rollouts = []Rollout{{Choice: advice.Choice{First: typed}}}
+	}
+	rollouts[0].Clusters = append(rollouts[0].Clusters, unknown...)
+	return rollouts
 }
 
-// fit returns what a playbook can use of the procedure of another one. Only the documents tell that.
-func (m member) fit(playbook string, other procedure.Procedure) procedure.Settings {
-	if other.Without(m.of.Overlays...).IsEmpty() {
-		return procedure.Settings{}
+// choiceFor returns the commands for one cluster. It is false if the cluster has no old command.
+func (c *Controller) choiceFor(of fleet.Cluster, playbook string, typed advice.Settings) (_ advice.Choice, isKnown bool) {
+	in := &engine.Invocation{HostChoice: c.cluster(of).HostChoice, Cluster: of.Name, Inventory: of.Inventory}
+	today := procedure.Today{Inventory: of.Inventory, Fleet: of.Overlays, Loader: launch.Loader(in)}
+	runs, _ := history.Dir(c.Dir(of.Name)).Runs() // Rollouts report the logs that cannot be read.
+	seen := status.Failed(in, "", time.Now())
+	seen.SetLoader(today.Loader)
+	record, _ := status.In(c.Dir(of.Name)).Procedures(seen, runs)
+	if _, isKnown := record.Old(playbook); !isKnown {
+		return advice.Choice{}, false
 	}
-	scope, _, _ := m.scope()
-	return other.Within(procedure.Settings(scope.SettingsFor(advice.Run(playbook))))
+	choice := record.Choose(playbook, procedure.Settings(typed), today)
+	for _, settings := range []*advice.Settings{&choice.First, &choice.Second} {
+		own := procedure.Settings(*settings).Without(of.Overlays...).Lasting(playbook)
+		own.Exchange = typed.Exchange // Each cluster has its own directories for an exchange.
+		*settings = advice.Settings(own)
+	}
+	return choice, true
+}
+
+// haveSameCommands reports whether one rollout serves two clusters. The old one may have reached them on different days.
+func haveSameCommands(a, b advice.Choice) bool {
+	parts := func(s advice.Settings) []string { return procedure.Settings(s).Parts() }
+	return slices.Equal(parts(a.First), parts(b.First)) && slices.Equal(parts(a.Second), parts(b.Second)) && a.Note == b.Note
 }

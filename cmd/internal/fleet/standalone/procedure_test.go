@@ -3,6 +3,7 @@ package standalone
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -94,37 +95,27 @@ func TestClusterWithUnreadableDocumentsIsOnlyAdvisedACheck(t *testing.T) {
 	assert.Zero(t, f.east().Renew())
 }
 
-func TestProcedureOfAFleetIsWhatItsClustersHaveInCommon(t *testing.T) {
+func TestClustersWithTheSameOldCommandShareARollout(t *testing.T) {
 	f := newTwoClusters(t)
 	smoke, window := f.hook("smoke"), f.hook("window")
 	f.Fleet.Clusters[0].Overlays = []string{window}
-	east, west, both := f.Fleet.Clusters[0], f.Fleet.Clusters[1], []string{"east", "west"}
-	overlaysOf := func(playbook string, names ...string) []string {
-		settings, _, isKnown := f.Procedure(playbook, names)
-		require.True(t, isKnown, "%s on %s", playbook, names)
-		return settings.Overlays
+	east, west := f.Fleet.Clusters[0], f.Fleet.Clusters[1]
+	rollouts := func() (list []string) {
+		for _, r := range f.Rollouts(advice.Renew, advice.Settings{}, []string{"east", "west"}) {
+			words := slices.Concat(r.Clusters, procedure.Settings(r.First).Parts(), []string{r.SecondLabel})
+			list = append(list, strings.TrimSpace(strings.ReplaceAll(strings.Join(words, " "), f.dir+"/", "")))
+		}
+		return list
 	}
-	assert.Empty(t, overlaysOf(advice.Renew, both...))
+	const withHook = "smoke.yaml validity=90d without smoke.yaml (your steps smoke) and validity"
+	assert.Equal(t, []string{"east west"}, rollouts())
 
-	f.renewedWith(west, procedure.Settings{Overlays: []string{smoke}, Set: []string{"validity=90d", "keep_backups=3"}})
-	assert.Equal(t, []string{smoke}, overlaysOf(advice.Renew, both...), "a cluster that was never renewed does not differ")
+	f.renewedWith(west, procedure.Settings{Overlays: []string{smoke}, Set: []string{"validity=90d"}})
+	assert.Equal(t, []string{"west east " + withHook}, rollouts(), "a cluster that was never renewed does not differ")
 
 	f.renewedWith(east, procedure.Settings{Overlays: []string{window, smoke}, Set: []string{"validity=90d"}})
-	assert.Equal(t, []string{smoke}, overlaysOf(advice.Renew, both...), "the fleet names its own overlays")
-	_, unused, _ := f.Procedure(advice.Renew, both)
-	assert.Equal(t, []string{"--set keep_backups=3", "--set validity=90d"}, unused)
+	assert.Equal(t, []string{"east west " + withHook}, rollouts(), "the fleet names its own overlays")
 
 	f.renewedWith(east, procedure.Settings{})
-	_, _, isKnown := f.Procedure(advice.Renew, both)
-	assert.False(t, isKnown, "the clusters differ")
-	assert.Equal(t, []string{smoke}, overlaysOf(advice.Renew, "west"))
-	assert.Empty(t, overlaysOf(advice.Renew, "east"))
-}
-
-func TestAnotherPlaybookOnlyTakesTheOverlaysThatFitIt(t *testing.T) {
-	f := newTwoClusters(t)
-	smoke := f.hook("smoke")
-	f.Options.Overlays = []string{smoke}
-	renewal := procedure.Procedure{Settings: procedure.Settings{Overlays: []string{smoke, f.hook("other")}}}
-	assert.Equal(t, []string{smoke}, f.east().fit(advice.Kubelets, renewal).Overlays)
+	assert.Equal(t, []string{"east", "west " + withHook}, rollouts())
 }

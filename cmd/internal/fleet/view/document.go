@@ -34,9 +34,10 @@ type FleetDocument struct {
 	starving, haltsAt []string // see [fleet.Outlook]
 	recovered         []string // of a check: the clusters that have halted the last rollout, and are healthy again
 
-	RunCommand string `json:"-"` // with which to change the clusters that are due
-	RunInWords string `json:"-"` // It takes the place of that command if this cannot be known, or would lack steps.
-	RunNote    string `json:"-"` // It names what the last renewals had besides that command.
+	RunCommand string   `json:"-"` // with which to change the clusters that are due
+	RunLabel   string   `json:"-"` // It says which command that is, if there is a choice.
+	RunOthers  []string `json:"-"` // These lines follow that command, and have the other ones.
+	RunNotes   []string `json:"-"` // These lines compare commands with the old ones of their clusters.
 
 	Lacks Lacks `json:"-"`
 
@@ -112,6 +113,9 @@ func (l Lacks) Add(cluster string, look fleet.Report) {
 		l[look.Warnings[0]] = append(l[look.Warnings[0]], cluster)
 	}
 }
+
+// Clusters returns those that have any warning.
+func (l Lacks) Clusters() []string { return slices.Concat(slices.Collect(maps.Values(l))...) }
 
 func (l Lacks) lines() (list []string) {
 	for _, warning := range slices.Sorted(maps.Keys(l)) {

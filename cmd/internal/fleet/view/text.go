@@ -47,13 +47,18 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 			end.WriteString(display.Wrap(line, s.Width, 0) + "\n")
 		}
 	}
+	comparisons := append(d.Lacks.lines(), d.RunNotes...)
 	if label, command := d.next(s.Language); command != "" {
+		if command == d.RunCommand {
+			comparisons = slices.Concat(d.RunOthers, comparisons)
+			if d.RunLabel != "" {
+				label = s.Say("%s, %s:", strings.TrimSuffix(label, ":"), s.Text(d.RunLabel))
+			}
+		}
 		end.WriteString(display.Labeled(label, s.Text(display.Command(command)), s.Width) + "\n")
 	}
-	for _, note := range append(d.Lacks.lines(), d.RunInWords, d.RunNote) {
-		if note != "" {
-			end.WriteString(display.Fix(display.Line(s.Text(note)), s.Width, 2) + "\n")
-		}
+	for _, note := range comparisons {
+		end.WriteString(display.Fix(display.Line(s.Text(note)), s.Width, 2) + "\n")
 	}
 	for _, way := range d.waysOut(s.Language) {
 		end.WriteString(display.Labeled(way[0], s.Text(display.Command(way[1])), s.Width) + "\n")

@@ -49,7 +49,7 @@ func (c Cluster) plan(ctx context.Context, playbook string) fleet.Report {
 	if err != nil {
 		return failure(err)
 	}
-	out := reportOf(r)
+	out := adviseRunByHand(reportOf(r), job, r)
 	if r.Outcome == launch.Due {
 		out.Plan = saved.New(r.Report, c.Version, r.Origin.Documents, c.Queries).With(c.Set, nil).Digest()
 		out.Reason, _ = report.Planned(r.Report)

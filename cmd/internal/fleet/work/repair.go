@@ -7,6 +7,7 @@ import (
 
 	"certbook/actions/certs/overview"
 	"certbook/cmd/internal/fleet"
+	"certbook/engine"
 	"certbook/playbooks/launch"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -24,7 +25,7 @@ func (c Cluster) adviseRepairIfDamaged(ctx context.Context, out fleet.Report, fo
 	}
 	byHand := slices.DeleteFunc(slices.Clone(route[:first]), advice.Step.IsAutomatic)
 	out.Fix = nil
-	out.Next = append(sentences(advice.Worded(byHand)), c.repairAdvice(ctx))
+	out.Next = append(sentences(advice.Worded(byHand)), c.repairAdvice(ctx)...)
 	if slices.ContainsFunc(route, advice.Step.NeedsOwnCommand) {
 		out.Next = sentences(advice.Worded(route))
 	}
@@ -34,14 +35,31 @@ func (c Cluster) adviseRepairIfDamaged(ctx context.Context, out fleet.Report, fo
 // adviseRepairIfExpired advises a repair if a plan or a run has failed on a cluster that has expired.
 func (c Cluster) adviseRepairIfExpired(ctx context.Context, out fleet.Report) fleet.Report {
 	if out.Outcome == fleet.Failed && out.HasExpired(time.Now()) {
-		out.Next = []string{c.repairAdvice(ctx)}
+		out.Next = c.repairAdvice(ctx)
 	}
+	return out
+}
+
+// adviseRunByHand adds the command for this cluster alone if a gate holds it back until it is urgent. Another rollout
+// would be held back again.
+func adviseRunByHand(out fleet.Report, job *launch.Job, r *launch.Result) fleet.Report {
+	holds := r.Report.Holds()
+	if len(holds) == 0 || !out.Urgent {
+		return out
+	}
+	in := r.Origin.Invocation
+	run := advice.Run(in.Identity(), advice.LastingFor(in.Identity(), in.Set, advice.ForWork, advice.Permission, advice.ForRun)...)
+	byHand := job.Scope().Again(run).After(display.Message("when nothing holds it back any more, renew it by hand"))
+	if slices.ContainsFunc(holds, func(hold engine.Hold) bool { return !hold.Until.IsZero() }) {
+		byHand = byHand.With("ignore_window=true").After(display.Message("if it cannot wait for the window, renew it by hand"))
+	}
+	out.Next = append(out.Next, byHand.String())
 	return out
 }
 
 // repairAdvice returns the command that repairs the cluster, with its name, run directory, overlays and variables.
 // A repair takes the settings of a renewal, so it gets only those overlays that fit one.
-func (c Cluster) repairAdvice(ctx context.Context) string {
+func (c Cluster) repairAdvice(ctx context.Context) []string {
 	o := c.Options
 	o.Lint, o.Notices, o.SignKey = true, nil, ""
 	o.Overlays, o.SiteOverlays = slices.Concat(c.SiteOverlays, c.Overlays), nil
@@ -58,7 +76,11 @@ func (c Cluster) repairAdvice(ctx context.Context) string {
 			}
 		}
 	}
-	return display.Message("to repair the cluster with one command: %s", scope.Complete(advice.Advice{Verb: advice.VerbRepair}).Command())
+	repair := scope.Complete(advice.Advice{Verb: advice.VerbRepair})
+	if both := scope.Offer(repair.After(display.Message("to repair the cluster with one command"))); both != nil {
+		return sentences(both)
+	}
+	return []string{display.Message("to repair the cluster with one command: %s", repair.Command())}
 }
 
 // renewalScope returns the flags of a renewal with some options. If its documents do not compile, the scope has only

@@ -99,7 +99,15 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 		return failure(err)
 	}
 	c.Control.ID = rec.Run
-	out := concluded(start(ctx, c.Control))
+	_, notes := job.Differences() // Once the run has changed a host, it is the old command itself.
+	r, err := start(ctx, c.Control)
+	out := concluded(r, err)
+	if out.Outcome == fleet.Changed {
+		out.Warnings = append(out.Warnings, notes...)
+	}
+	if err == nil {
+		out = adviseRunByHand(out, job, r)
+	}
 	if resumed != nil && left.open && out.Outcome == fleet.NotDue { // only proofs were left
 		out.Outcome = fleet.Changed
 	}

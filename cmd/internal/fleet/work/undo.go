@@ -70,6 +70,10 @@ func (c Cluster) planUndoOf(ctx context.Context, op history.Operation) fleet.Rep
 	for _, warning := range report.Warnings(r.Report) { // One may say that a step cannot be undone.
 		out.Reason += "\n" + display.Message("warning: %s", warning.What)
 	}
+	_, notes := job.Differences()
+	for _, note := range notes {
+		out.Reason += "\n" + display.Message("note: %s", note)
+	}
 	return out
 }
 
@@ -85,11 +89,14 @@ func (c Cluster) undo(ctx context.Context, rollout string) fleet.Report {
 		if err != nil {
 			return failure(err)
 		}
+		_, notes := job.Differences() // Once the run is undone, its command is no longer the old one.
 		r, err := job.Run(ctx, c.Control)
 		if err != nil {
 			return failure(err)
 		}
+		notes = append(out.Warnings, notes...)
 		out = reportOf(r)
+		out.Warnings = slices.Compact(notes)
 		switch out.Outcome {
 		case fleet.Changed, fleet.NotDue:
 			out.Outcome = fleet.Changed

@@ -1,0 +1,87 @@
+package status
+
+import (
+	"slices"
+
+	"certbook/internal/procedure"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// A script gets only the first of today's command and the old one. This file shows both to a person.
+
+// SetLoader gives the cluster what loads its commands, so that they can be compared.
+func (c *Cluster) SetLoader(load procedure.Loader) { c.load = load }
+
+// today returns what holds for the commands that the status advises.
+func (c Cluster) today() procedure.Today {
+	return procedure.Today{Inventory: c.Inventory, Fleet: c.memory.Site.Fleet, Loader: c.load}
+}
+
+// choiceFor returns the commands with which the status advises a playbook. Nobody has typed any settings for them.
+func (c Cluster) choiceFor(playbook string) advice.Choice {
+	if !procedure.HasProcedure(playbook) {
+		return advice.Choice{}
+	}
+	return c.procedures().Choose(playbook, procedure.Settings{}, c.today())
+}
+
+// procedures returns those of the cluster. The files of the last check stand in for an old command that has had none.
+func (c Cluster) procedures() procedure.Record {
+	old, _ := c.memory.Site.Old(advice.Renew)
+	ofCheck := c.memory.Advised[advice.Renew]
+	if !old.IsEmpty() || !c.ByCheck || len(ofCheck.Paths()) == 0 {
+		return c.memory.Site
+	}
+	return c.memory.Site.With(procedure.Procedure{Playbook: advice.Renew, Settings: ofCheck, FromLog: true})
+}
+
+// nextWithChoice returns Next with the label of the first command for which there is a choice, and with the other
+// command. Work that has been begun keeps its one command.
+func (c Cluster) nextWithChoice() []string {
+	scope := c.scope()
+	if c.typedScope != nil {
+		scope = *c.typedScope
+	}
+	hasBegunWork := len(c.memory.Site.Pending)+len(c.Unfinished)+len(c.memory.Recommended.Steps) > 0
+	for _, step := range c.nextSteps {
+		at := slices.Index(c.Next, step.String())
+		if at < 0 || hasBegunWork && step.Verb != advice.VerbRepair {
+			continue
+		}
+		if both := scope.Offer(step); both != nil {
+			return slices.Concat(c.Next[:at], sentences(both), c.Next[at+1:])
+		}
+	}
+	for _, p := range c.attention() {
+		if c.fixOf(p.Finding) == "" || hasBegunWork {
+			continue
+		}
+		if both := scope.Offer(p.Advised().After("")); both != nil {
+			return slices.Concat(c.Next, sentences(both))
+		}
+	}
+	return c.Next
+}
+
+// noteOnMissingFiles names the files of the old command that no longer exist, or returns "".
+func (c Cluster) noteOnMissingFiles() string {
+	if len(c.memory.Site.Pending) > 0 { // Pending work names its own.
+		return ""
+	}
+	return c.choiceFor(advice.Renew).Note
+}
+
+// timerAdvice says how to install a timer that runs the first command for a renewal.
+func (c Cluster) timerAdvice(l display.Language) string {
+	settings := c.choiceFor(advice.Renew).First
+	if len(settings.Outdated) > 0 {
+		return l.Text(display.Message("This machine has no timer that renews certificates. To get one suggested, "+
+			"put what every renewal needs of this under overlays: or vars: in the inventory: %s", display.Names(settings.Outdated, 0)))
+	}
+	if outline, err := c.today().Load(advice.Renew, procedure.Settings(settings)); err == nil && outline.AlwaysRenews() {
+		return l.Text(display.Message("This machine has no timer that renews certificates. None is suggested, because it would renew " +
+			"every night. In the inventory, set force to false, and renew_before to less than the validity."))
+	}
+	return c.readerScope().Text(l, display.Message(NoTimer))
+}
