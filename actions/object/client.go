@@ -40,9 +40,9 @@ func (c client) command(args ...string) engine.Command {
 	return kubectl
 }
 
-// script returns a script that runs a command after its own arguments. verb says what it does with the object.
-func (c client) script(verb, text string, args []string, command engine.Command) engine.Command {
-	script := engine.Script(verb+" "+c.id.String(), text, slices.Concat(args, command.Argv)...)
+// wrap gives a script the command that it runs, after its own arguments.
+func wrap(script, command engine.Command) engine.Command {
+	script.Argv = slices.Concat(script.Argv, command.Argv)
 	script.Env, script.Stdin = command.Env, command.Stdin
 	return script
 }
@@ -98,7 +98,7 @@ func withoutList(object fields.Object) fields.Object {
 // show returns the objects in some files on the host.
 func (c client) show(ctx context.Context, files ...string) ([]fields.Object, error) {
 	args := append([]string{placeholdersProgram, ""}, c.countedPaths(files)...)
-	return objects(ctx, c.host.Query, c.script("read the copies of", showScript, args, engine.Command{}), len(files))
+	return objects(ctx, c.host.Query, engine.Script("read the copies of "+c.id.String(), showScript, args...), len(files))
 }
 
 // showWithPresent returns the objects in some files, and then the present one with its field managers. Unless saveAs is
@@ -107,7 +107,7 @@ func (c client) showWithPresent(ctx context.Context, run runner, saveAs string, 
 	args := append([]string{placeholdersProgram, c.optionalPath(saveAs)}, c.countedPaths(files)...)
 	get := func(flags ...string) ([]fields.Object, error) {
 		kubectl := c.command(append([]string{"get", "--ignore-not-found", "-o", "json"}, flags...)...)
-		return objects(ctx, run, c.script("read", showScript, args, kubectl), len(files)+1)
+		return objects(ctx, run, wrap(engine.Script("read "+c.id.String(), showScript, args...), kubectl), len(files)+1)
 	}
 	list, err := get("--show-managed-fields")
 	if kubeapi.LacksFlag(err, "--show-managed-fields") { // Before 1.21, kubectl always shows them.
@@ -124,7 +124,9 @@ func (c client) fill(ctx context.Context, h engine.Host, file string, object fie
 		return err
 	}
 	args := append([]string{placeholdersProgram, c.host.Path(file)}, c.countedPaths(sources)...)
-	_, err = h.Exec(ctx, c.script("prepare the change of", fillScript, args, engine.Command{Stdin: text}))
+	script := engine.Script("prepare the change of "+c.id.String(), fillScript, args...)
+	script.Stdin = text
+	_, err = h.Exec(ctx, script)
 	return err
 }
 
@@ -158,7 +160,7 @@ func (c client) send(ctx context.Context, h engine.Host, w write, request fields
 			return err
 		}
 	}
-	_, err := h.Exec(ctx, c.script(verb, changeScript, []string{h.Path(string(w.dir)), verb}, kubectl))
+	_, err := h.Exec(ctx, wrap(engine.Script(verb+" "+c.id.String(), changeScript, h.Path(string(w.dir)), verb), kubectl))
 	return err
 }
 

@@ -53,7 +53,7 @@ func (a *KubeObject) preview(ctx context.Context, c client, run runner, dir chan
 	if len(files) > 0 {
 		text = text[:len(text)-1] // The script adds the data.
 	}
-	script := c.script("compare", previewScript, args, node.KubectlCommand(c.host, c.kubeconfig))
+	script := wrap(engine.Script("compare "+c.id.String(), previewScript, args...), node.KubectlCommand(c.host, c.kubeconfig))
 	script.Stdin = text
 	var seen preview
 	for range previewTries {
