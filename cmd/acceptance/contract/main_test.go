@@ -2,7 +2,7 @@
 //
 // Each action has a file of cases in testdata, whose keys the type testCase describes. Every case is planned, run,
 // run again and rolled back with the program, on a sandbox of its own, and must keep the rules in rules_test.go.
-// To run one:
+// Each action that writes also has a target with other people's data in testdata/foreign.yaml. To run one case:
 //
 //	go test -tags full -run 'TestContract/copy-file/a_pattern' ./cmd/acceptance/contract
 package contract_test

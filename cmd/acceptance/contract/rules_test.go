@@ -85,13 +85,17 @@ func (s site) rollbackRestores(c *testCase, run result, before map[string]string
 }
 
 func (s site) rollBack(run result) result {
+	rollback := s.tryRollback(run)
+	require.True(s, rollback.succeeded, "the rollback succeeds")
+	return rollback
+}
+
+func (s site) tryRollback(run result) result {
 	args := []string{"rollback", runID.FindStringSubmatch(run.stdout)[1], "--yes"}
 	if !s.running {
 		args = append(args, "--set", "restart=none", "--set", "verify_served=false")
 	}
-	rollback := s.certbook(args...)
-	require.True(s, rollback.succeeded, "the rollback succeeds")
-	return rollback
+	return s.certbook(args...)
 }
 
 var (

@@ -86,18 +86,21 @@ func (s site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprint(w, "the answer of the server")
 }
 
-// script runs a script of a case, which must succeed.
-func (s site) script(text string) {
+// script runs a script of a case, which must succeed, and returns its standard output.
+func (s site) script(text string) string {
 	s.Helper()
 	if text == "" {
-		return
+		return ""
 	}
 	judges, err := os.ReadFile("testdata/judges.sh")
 	require.NoError(s, err)
 	cmd := exec.CommandContext(s.Context(), "sh", "-exc", string(judges)+text)
 	cmd.Dir = s.at("m1")
-	out, err := cmd.CombinedOutput()
-	require.NoError(s, err, "%s", out)
+	var trace strings.Builder
+	cmd.Stderr = &trace
+	out, err := cmd.Output()
+	require.NoError(s, err, "%s%s", &trace, out)
+	return string(out)
 }
 
 // oneLine returns YAML as it was written, on one line.

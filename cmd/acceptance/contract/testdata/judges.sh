@@ -46,3 +46,19 @@ logged_kubectl() {
 
 # started UNIT tells the sandbox that a unit was started just now, and so has read all files.
 started() { mkdir -p run/demo && awk '{ printf "1 %s", $1 }' /proc/uptime >"run/demo/$1.service"; }
+
+# other_cluster KUBECONFIG puts the entries of another cluster into a kubeconfig, with a token.
+other_cluster() {
+	sed -i 's|^clusters:$|&\n- name: cloud\n  cluster: {server: "https://cloud.example"}|
+		s|^users:$|&\n- name: cloud\n  user: {token: first-token}|
+		s|^contexts:$|&\n- name: cloud\n  context: {cluster: cloud, user: cloud}|' "$1"
+}
+
+# of_other_cluster KUBECONFIG prints the values of those entries, and the current context.
+of_other_cluster() { grep -oE 'cloud\.example|(first|second)-token|(cluster|user|current-context): "?cloud' "$1"; }
+
+# sign_request REQUEST CA EXTENSIONS writes the certificate for a request next to it.
+sign_request() {
+	printf '%s\n' "$3" >../extensions
+	openssl x509 -req -in "$1" -CA "$2.crt" -CAkey "$2.key" -set_serial 4711 -days 300 -extfile ../extensions -out "${1%.csr}.crt"
+}
