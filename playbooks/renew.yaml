@@ -8,14 +8,14 @@
 #
 # Seven steps do the work:
 #
-#      id                 action             main variables
-#   1  expiry             check-expiry       renew_before
-#   2  backup_kubernetes  backup-dir         backup_root, keep_backups
-#   3  renew              renew-certs        force, names, validity
-#   4  kubelet_conf       gen-kubeconfig     kubelet_before
-#   5  root_kubeconfig    copy-file
-#   6  kubelet            restart-service    restart
-#   7  restart            restart-container  restart, restart_grace
+#      id                 action             in steps/             main variables
+#   1  expiry             check-expiry       survey-master.yaml    renew_before
+#   2  backup_kubernetes  backup-dir         back-up.yaml          backup_root, keep_backups
+#   3  renew              renew-certs        renew-files.yaml      force, names, validity
+#   4  kubelet_conf       gen-kubeconfig     renew-files.yaml      kubelet_before
+#   5  root_kubeconfig    copy-file          renew-files.yaml
+#   6  kubelet            restart-service    restart-kubelet.yaml  restart
+#   7  restart            restart-container  restart-master.yaml   restart, restart_grace
 #
 # The other steps can be skipped at a first reading:
 #
