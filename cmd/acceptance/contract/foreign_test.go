@@ -19,7 +19,6 @@ import (
 type sharedTarget struct {
 	Action, Name string
 	Running      bool // The components of the sandbox run.
-	APIServer    bool // The kubectl of m1 talks to a real API server.
 
 	Given   string    // a script that prepares the host
 	Earlier yaml.Node // a step of an earlier run

@@ -155,3 +155,22 @@
   judge: requested 'PUT /mine'
   foreign: cat srv/theirs
   change: put srv/theirs two
+# lab/services has more objects, on real API servers.
+- action: kube-object
+  name: a Secret with another key and a label
+  running: true
+  given: their_secret
+  with: {manifest: {apiVersion: v1, kind: Secret, metadata: {name: shared}, data: {mine: bmV3}}}
+  judge: grep bmV3 ../objects/secret.default.shared.json
+  foreign: grep -oE '"(team|theirs)". *"[^"]*"' ../objects/secret.default.shared.json | tr -d ' ' | sort
+  change: sed -i s/b25l/dHdv/ ../objects/secret.default.shared.json
+  undone: grep b2xk ../objects/secret.default.shared.json
+- action: kube-object
+  name: a key that somebody changes after the run
+  running: true
+  given: their_secret
+  with: {manifest: {apiVersion: v1, kind: Secret, metadata: {name: shared}, data: {mine: bmV3}}}
+  judge: grep bmV3 ../objects/secret.default.shared.json
+  foreign: grep -oE 'b25l|dHdv' ../objects/secret.default.shared.json | sort
+  change: sed -i s/bmV3/dHdv/ ../objects/secret.default.shared.json
+  conflict: somebody has changed

@@ -62,3 +62,9 @@ sign_request() {
 	printf '%s\n' "$3" >../extensions
 	openssl x509 -req -in "$1" -CA "$2.crt" -CAkey "$2.key" -set_serial 4711 -days 300 -extfile ../extensions -out "${1%.csr}.crt"
 }
+
+# their_secret gives the sandbox a Secret with a label, and with the keys mine ("old") and theirs ("one").
+their_secret() {
+	put ../objects/secret.default.shared.json '{"apiVersion": "v1", "kind": "Secret", "data": {"mine": "b2xk", "theirs": "b25l"},
+		"metadata": {"name": "shared", "namespace": "default", "resourceVersion": "1", "labels": {"team": "ops"}}}'
+}
