@@ -79,14 +79,23 @@ func (s *Set) join(parts []string) (text string, isWhole bool) {
 	return strings.Join(parts, ""), true
 }
 
-// references returns the passwords that the documents have, and at the same index the reference for each.
+// references returns the passwords that the documents have, and at the same index the reference for each. One that
+// 0.13.0 did not know is counted apart, as in steps.login.more#1.
 func (s *Set) references() (references, passwords []string) {
 	count := map[string]int{}
-	for _, p := range s.allPasswords() {
-		if p.source != "" {
-			count[p.source]++
-			references = append(references, fmt.Sprintf("%s#%d", p.source, count[p.source]))
-			passwords = append(passwords, p.text)
+	add := func(source, text string) {
+		count[source]++
+		references = append(references, fmt.Sprintf("%s#%d", source, count[source]))
+		passwords = append(passwords, text)
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, p := range s.numbered {
+		add(p.source, p.text)
+	}
+	for _, p := range s.passwords {
+		if p.source != "" && !slices.Contains(s.numbered, p) {
+			add(p.source+".more", p.text)
 		}
 	}
 	return references, passwords

@@ -1,6 +1,7 @@
 package secret_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -46,4 +47,30 @@ func TestOneUnknownReferenceLosesOnlyItsOutput(t *testing.T) {
 		"stderr in parts": []any{"refused ", "vars.lb_password#1", ""},
 	})
 	assert.Equal(t, map[string]any{"stderr": "refused hunter2"}, outputs)
+}
+
+func TestReferencesOfStoredLogsKeepTheirValues(t *testing.T) {
+	for line, numbered := range map[string][]string{
+		"lbctl -u 1000:1000 --password=Plum7":                  {"Plum7"},
+		"lbctl --user oidc:jane --password=Plum7":              {"Plum7"},
+		"sudo -u certbook lbctl set -u ops:Kiwi9 --token=Pea5": {"Pea5"},
+		"smbclient -U ops%Kiwi9 --password=Plum7":              {"Plum7"},
+		"lftp -u ops,Kiwi9 ftp://ops:Plum7@lb/":                {"Plum7"},
+		"skopeo copy --dest-creds ops:Kiwi9 --creds ops:Plum7": {"Plum7"},
+		"curl -u Kiwi9: --proxy-user ops:Plum7 lb":             {"Plum7"},
+		"curl -su 1000:1000 '--user=ops:two words'":            {"1000", "two words"},
+		"lbctl --password=Plum+-u%7":                           {"Plum+-u%7"},
+		"lbctl -u 'ops:two words' --token=Pea5":                {"two words", "Pea5"},
+		"docker run --name lb -u app:apps lb --token=Pea5":     {"apps", "Pea5"},
+	} {
+		var compiled, s secret.Set
+		compiled.AddCommand("steps.a", line)
+		s.AddAll(&compiled)
+		for i, want := range numbered {
+			logged := map[string]any{"stdout in parts": []any{"", fmt.Sprintf("steps.a#%d", i+1), ""}}
+			assert.Equal(t, map[string]any{"stdout": want}, s.JoinOutputs(logged), line)
+		}
+		outputs := map[string]any{"stdout": "1000 jane Kiwi9 Plum7 Pea5 apps"}
+		assert.Equal(t, outputs, s.JoinOutputs(s.SplitOutputs(outputs)), line)
+	}
 }

@@ -50,9 +50,6 @@ func (s *Set) AddCommand(source, line string) { s.addPasswordsIn(source, "", lin
 // AddWords adds the passwords that only show before the words of a command are quoted for its line. Examples are one
 // with a space after --password=, and one between the quotes of a script.
 func (s *Set) AddWords(source string, words []string) {
-	if source != "" { // Stored logs refer to the passwords of the line by their numbers, so these are counted apart.
-		source += ".words"
-	}
 	for i, word := range words {
 		if !strings.ContainsAny(word, "' ") {
 			continue
@@ -61,7 +58,7 @@ func (s *Set) AddWords(source string, words []string) {
 		_, hidden := schema.Redact(name, value)
 		for _, text := range hidden {
 			if text == value || isQuotedIn(value, text) {
-				s.addPassword(password{text: strings.Trim(text, "\"'\n"), source: source})
+				s.addPassword(&s.passwords, password{text: strings.Trim(text, "\"'\n"), source: source})
 			}
 		}
 	}
@@ -109,24 +106,39 @@ func (s *Set) addPasswordsIn(source, key string, value any) {
 		}
 	default:
 		text := strings.Join(textsOf(v), "")
-		_, hidden := schema.Redact(key, text)
-		for _, word := range hidden {
-			isWholeValue := word == text
-			word = strings.Trim(strings.ReplaceAll(word, `'\''`, "'"), "\"'\n")
-			mayBeProse := commonWord().MatchString(word) && strings.Contains(text, ": "+word) // An example is "token: expired".
-			if !mayBeProse {
-				s.addPassword(password{text: word, source: source, isWholeValue: isWholeValue})
-			}
+		for _, p := range passwordsIn(source, key, text) {
+			s.addPassword(&s.passwords, p)
+		}
+		if source == "" {
+			return
+		}
+		for _, p := range numberedPasswordsIn(source, key, text) {
+			s.addPassword(&s.numbered, p)
 		}
 	}
 }
 
-func (s *Set) addPassword(p password) {
+// passwordsIn returns what [schema.Redact] hides in a text.
+func passwordsIn(source, key, text string) (found []password) {
+	_, hidden := schema.Redact(key, text)
+	for _, word := range hidden {
+		isWholeValue := word == text
+		word = strings.Trim(strings.ReplaceAll(word, `'\''`, "'"), "\"'\n")
+		mayBeProse := commonWord().MatchString(word) && strings.Contains(text, ": "+word) // An example is "token: expired".
+		if !mayBeProse {
+			found = append(found, password{text: word, source: source, isWholeValue: isWholeValue})
+		}
+	}
+	return found
+}
+
+// addPassword adds a password to one of the set's lists.
+func (s *Set) addPassword(list *[]password, p password) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	isDistinct := utf8.RuneCountInString(p.text) >= schema.MinSecret && !placeholder().MatchString(p.text)
-	if isDistinct && !slices.Contains(s.passwords, p) {
-		s.passwords = append(s.passwords, p)
+	if isDistinct && !slices.Contains(*list, p) {
+		*list = append(*list, p)
 	}
 }
 

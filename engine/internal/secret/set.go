@@ -24,6 +24,7 @@ type Set struct {
 	files  sync.Map // has the paths of the files whose hashes are withheld as keys
 
 	passwords []password // in the order in which they were found
+	numbered  []password // These give the references in logs their numbers; see numbering.go.
 }
 
 // Clone returns an independent copy; for nil, one without secrets.
@@ -33,7 +34,10 @@ func (s *Set) Clone() *Set {
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return &Set{values: slices.Clone(s.values), forms: slices.Clone(s.forms), passwords: slices.Clone(s.passwords)}
+	return &Set{
+		values: slices.Clone(s.values), forms: slices.Clone(s.forms),
+		passwords: slices.Clone(s.passwords), numbered: slices.Clone(s.numbered),
+	}
 }
 
 // Add adds the texts in the value of an expression. It ignores texts that are too short
@@ -168,6 +172,9 @@ func (s *Set) AddAll(other *Set) {
 		s.Add(value)
 	}
 	for _, password := range other.passwords {
-		s.addPassword(password)
+		s.addPassword(&s.passwords, password)
+	}
+	for _, password := range other.numbered {
+		s.addPassword(&s.numbered, password)
 	}
 }
