@@ -2,6 +2,7 @@ package host
 
 import (
 	"crypto/rand"
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -85,4 +86,26 @@ func TestTheLocalSearchGoesOnAfterThePathOfACommand(t *testing.T) {
 	out, err := h.Exec(t.Context(), engine.Command{Argv: []string{"printenv", "PATH"}, Env: []string{"PATH=/nowhere"}})
 	require.NoError(t, err)
 	require.Equal(t, "/nowhere\n", string(out.Stdout))
+}
+
+func TestThePathOfACommandDoesNotHideASimulatedProgram(t *testing.T) {
+	root := t.TempDir()
+	require.NoError(t, os.Mkdir(root+"/bin", 0o700))
+	require.NoError(t, os.Symlink("/bin/sh", root+"/bin/uname"))
+	h, err := Local(t.Context(), LocalOptions{Root: root})
+	require.NoError(t, err)
+	c := engine.Command{Argv: []string{"uname", "-c", "echo simulated"}, Env: []string{"PATH=/usr/bin:/bin"}, Confined: true}
+	out, err := h.Exec(t.Context(), c)
+	require.NoError(t, err)
+	require.Equal(t, "simulated\n", string(out.Stdout))
+}
+
+func TestAScriptIsLoadedWithoutTheOptionsOfGNU(t *testing.T) {
+	const oldDD = `dd() { case $* in *iflag=* | *status=*) echo invalid >&2 && return 1 ;; esac; command dd "$@"; }` + "\n"
+	call := scriptCall{text: "cat\n", isHidden: true}
+	cmd := exec.Command("sh", "-c", oldDD+loadScript, "sh", "")
+	cmd.Stdin = strings.NewReader(call.input() + "what follows")
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err)
+	require.Equal(t, "what follows", string(out))
 }

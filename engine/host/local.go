@@ -240,6 +240,9 @@ func (l *local) lookPath(name string, env []string) (string, error) {
 			search = own + ":" + l.path
 		}
 	}
+	if l.dir != "" && search != l.path { // With /usr/bin in its PATH, a simulated node must not get the real kubectl.
+		search = rootPath(l.dir) + ":" + search
+	}
 	for _, dir := range filepath.SplitList(search) {
 		if dir == "" {
 			continue // An empty entry would run programs from the current directory.
