@@ -32,7 +32,7 @@ func (s *stepRun) leavesToOtherHost(later *stepRun) bool {
 			break
 		}
 		if later.wouldRunOn(name) {
-			return true
+			return slices.Contains(s.play.Hosts(), name) // A host outside the play of the hook point wakes no hooks.
 		}
 	}
 	return false

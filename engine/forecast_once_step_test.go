@@ -25,6 +25,22 @@ insert:
 - {at: before_host, steps: [{id: drain, action: command, with: {key: drain, harmless: true}}]}
 `
 
+func TestOnceWakesHooksThatItsOwnHostLacks(t *testing.T) {
+	overlay, err := schema.ParseOverlay(&schema.Source{Name: "site.yaml", Data: []byte(hooksThatSpeak)})
+	require.NoError(t, err)
+	documents := compiler(t, `plays:
+- {name: begin, hosts: m2, steps: [{place: before_run}]}
+- {name: work, hosts: masters, serial: 1, steps: [{place: before_host}, {id: a, action: set, once: true, with: {key: a}}]}
+`)
+	documents.Overlays = []*schema.Overlay{overlay}
+	plan, err := documents.Compile()
+	require.NoError(t, err)
+
+	w := newWorld()
+	w.runner().Run(t.Context(), plan, engine.Origin{})
+	require.Equal(t, "m2 say notice, m1 say drain, m1 set a", w.did())
+}
+
 func TestOnceWakesHooksOnlyForItsOwnHost(t *testing.T) {
 	const plain, notOnM1 = "with: {key: a}", `when: host.name != "m1", with: {key: a}`
 	for name, c := range map[string]struct{ step, done, fails, want string }{
