@@ -68,6 +68,7 @@ func TestUndo(t *testing.T) {
 		"deleted":                {"{a: 1}", "", "", "{a: 1}", "[]"},
 		"deleted and made anew":  {"{a: 1}", "", "{a: 2}", "{a: 1}", "[a]"},
 		"deleted and made alike": {"{a: 1}", "", "{a: 1}", "{a: 1}", "[]"},
+		"adopted by an operator": {"", "{a: 1, metadata: {}}", "{a: 1, metadata: {finalizers: [example.com/clean]}}", "", "[]"},
 		"completed by the control plane": {
 			"", "{a: 1}", "{a: 1, revision: 1, node: m1, " + managedBy("kube-controller-manager", "{'f:revision': {}}") + "}", "", "[]",
 		},

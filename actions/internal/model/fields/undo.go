@@ -63,7 +63,7 @@ var controlPlane = []string{
 }
 
 // changedByOthers returns the fields in which a whole object differs from an earlier version. The status and the work
-// of the control plane do not count.
+// of the control plane do not count. Nor do finalizers: operators add them to each new object, and a deletion respects them.
 func changedByOthers(earlier, now Object) []Path {
 	isOther := func(manager string) bool { return !slices.Contains(controlPlane, manager) }
 	var paths []Path
@@ -71,7 +71,8 @@ func changedByOthers(earlier, now Object) []Path {
 		managers := managersOf(now, d.Path)
 		isByControlPlane := len(managers) > 0 && !slices.ContainsFunc(managers, isOther)
 		isAddedByServer := d.Old == nil && len(managers) == 0 && hasManagers(now) // The node of a Pod is such a field.
-		if d.Path[0] != "status" && !isByControlPlane && !isAddedByServer {
+		isFinalizer := len(d.Path) > 1 && d.Path[0] == "metadata" && d.Path[1] == "finalizers"
+		if d.Path[0] != "status" && !isByControlPlane && !isAddedByServer && !isFinalizer {
 			paths = append(paths, d.Path)
 		}
 	}
