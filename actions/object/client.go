@@ -176,6 +176,10 @@ func (c client) create(ctx context.Context, h engine.Host, w write) error {
 	if kubeapi.LacksFlag(err, "--field-manager") { // kubectl 1.18 does not have it.
 		err = c.send(ctx, h, w, request, node.KubectlCommand(h, c.kubeconfig, args...))
 	}
+	if kubeapi.IsForbidden(err) { // A role with resourceNames only allows a creation that has the name in its path.
+		apply := []string{"apply", "--server-side", fieldManagerFlag, "--validate=false", "-o", "json", "-f", h.Path(w.dir.request())}
+		err = c.send(ctx, h, w, request, node.KubectlCommand(h, c.kubeconfig, apply...))
+	}
 	annotation := fields.Path{"metadata", "annotations", fields.LastApplied}
 	if err != nil || fields.Get(request, annotation...) == nil {
 		return err

@@ -78,6 +78,7 @@ manifest into the object (server-side apply as a dry run), and the fields that
 differ are then written. Fields outside the manifest are unchanged, even if an
 earlier manifest had them. The API server replaces a few fields as a whole, such
 as nodeSelector and args; the plan warns if that removes something.
+If others write the object all the time, the step gives up after two minutes.
 
 A rollback undoes only the fields that the step has changed. If somebody has
 changed one of them since, that is a conflict. 'certbook rollback' needs the run's

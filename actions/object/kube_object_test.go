@@ -144,6 +144,28 @@ func TestChangeOfAnotherHostIsNoChange(t *testing.T) {
 	require.True(t, res.Unchanged)
 }
 
+// TestRoleWithResourceNames refuses 'kubectl create'. The emulation only has dry runs, so it takes the apply for a creation.
+func TestRoleWithResourceNames(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.before(t, "create", `echo 'shift 4; set -- flag flag flag create "$@"' >"$dir/before-apply"
+echo 'Error from server (Forbidden): secrets is forbidden' >&2; exit 1`)
+	a := action(t, "r1", etcdClient)
+	nodetest.RunStep(t, a, c)
+	require.Equal(t, texts{"user": "prometheus"}, c.data(t))
+	require.NoError(t, a.Revert(t.Context(), c))
+	require.Nil(t, c.data(t))
+}
+
+func TestIndentationIsNoOutput(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	nodetest.Put(t, c.at("/deep.json"), "{\n"+strings.Repeat(strings.Repeat(" ", 1024)+"\n", engine.MaxOutput/1024)+`"spec": true}`, 0o600)
+	list, err := client{host: c.Host}.show(t.Context(), "/deep.json")
+	require.NoError(t, err)
+	require.Equal(t, true, list[0]["spec"])
+}
+
 // TestOddStrings passes strings that look like JSON or like placeholders through the host's sed and awk.
 func TestOddStrings(t *testing.T) {
 	c := newCluster(t)

@@ -2,8 +2,9 @@
 # Has the functions that pass JSON documents through placeholders.awk.
 
 # placeholders PROGRAM MODE gives escaped backslashes and quotes another form, so that each quote begins or ends a string.
+# It drops the indentation, which is most of a deeply nested object, because the output of a command is limited.
 placeholders() {
-	LC_ALL=C sed 's/\\\\/\\u005c/g; s/\\"/\\u0022/g' | LC_ALL=C awk "$1" "$2"
+	LC_ALL=C sed 's/^ *//; s/\\\\/\\u005c/g; s/\\"/\\u0022/g' | LC_ALL=C awk "$1" "$2"
 }
 
 # read_documents COUNT FILE... sets documents to the content of so many files. An empty one stands for no object.

@@ -120,6 +120,12 @@ func IsNotFound(err error) bool {
 	return errors.As(err, &exit) && strings.Contains(exit.Stderr, "(NotFound)")
 }
 
+// IsForbidden reports whether the API server has refused a request that the user has no right to make.
+func IsForbidden(err error) bool {
+	var exit *engine.ExitError
+	return errors.As(err, &exit) && strings.Contains(exit.Stderr, "(Forbidden)")
+}
+
 // IsOutdated reports whether the API server has refused a change because somebody else has changed or created the
 // object since it was read.
 func IsOutdated(err error) bool {
