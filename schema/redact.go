@@ -19,7 +19,8 @@ func Redact(key, text string) (clean string, hidden []string) {
 	if strings.ContainsAny(text, ":,%") {
 		text = replaceLogins(text, hide)
 	}
-	clean = replaceSecrets(key, text, hide)
+	text = replaceSecrets(key, text, hide)
+	clean = replaceFlagValues(text, hide)
 	return clean, hidden
 }
 
@@ -63,11 +64,16 @@ var (
 
 // passwordAfter returns an expression for a flag, a name with its separator, and a password in any kind of quotes.
 func passwordAfter(name string) func() *regexp.Regexp {
-	return lazy.Regexp(`^` + loginFlag + `(?:` +
+	return lazy.Regexp(`^` + loginFlag + inAnyQuotes(name))
+}
+
+// inAnyQuotes returns a pattern for a word that has a password after a name, with or without quotes.
+func inAnyQuotes(name string) string {
+	return `(?:` +
 		nestedQuote + name + `(.*?)` + nestedQuote +
 		`|'` + name + untilSingleQuote +
 		`|"` + name + `((?:\\.|[^"\\])*)` +
-		`|` + name + untilEndOfWord + `)`)
+		`|` + name + untilEndOfWord + `)`
 }
 
 // replaceLogins replaces the password of each login in a URL, in a header or after a flag.
@@ -76,16 +82,21 @@ func replaceLogins(text string, replace func(string) string) string {
 	done := 0 // The text before this offset has been written to out.
 	for at := 0; at < len(text); at = max(at+1, done) {
 		from, to := passwordAt(text, at)
-		if from == to {
-			continue
-		}
-		password := strings.TrimRight(text[from:to], ":,]") // An error or a list may go on after the command.
-		if !isHarmless(password) && !noPassword().MatchString(text[from:]) {
+		if password := passwordIn(text, from, to); password != "" {
 			out.WriteString(text[done:from] + replace(password))
 			done = from + len(password)
 		}
 	}
 	return out.String() + text[done:]
+}
+
+// passwordIn returns the password at a place of a text, or "" if something else stands there.
+func passwordIn(text string, from, to int) string {
+	password := strings.TrimRight(text[from:to], ":,]") // An error or a list may go on after the command.
+	if password == "" || isHarmless(password) || noPassword().MatchString(text[from:]) {
+		return ""
+	}
+	return password
 }
 
 // passwordAt returns the place of the password of a login that begins at an offset. The place is empty if none does.
@@ -129,7 +140,10 @@ func passwordOfFlag(before, text string) (from, to int) {
 
 // captured returns the place of the first group that has matched. The place is empty if none has.
 func captured(expression *regexp.Regexp, text string) (from, to int) {
-	match := expression.FindStringSubmatchIndex(text)
+	return firstGroup(expression.FindStringSubmatchIndex(text))
+}
+
+func firstGroup(match []int) (from, to int) {
 	for group := 2; group < len(match); group += 2 {
 		if match[group] >= 0 {
 			return match[group], match[group+1]
