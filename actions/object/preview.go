@@ -64,7 +64,8 @@ func (a *KubeObject) preview(ctx context.Context, c client, run runner, dir chan
 		if err != nil {
 			return preview{}, err
 		}
-		seen = preview{now: list[0], manifest: list[1], applied: list[2]}
+		seen = preview{now: list[0], manifest: list[1]}
+		seen.applied = fields.WithOldOrder(list[2], seen.now, seen.manifest)
 		if seen.isConsistent() || !seen.differs() {
 			break
 		}
