@@ -72,6 +72,6 @@ func (r Request) packPEM(ctx context.Context, h engine.Host, file string, d draf
 	if err := h.WriteFile(ctx, file, r.publicText(chain), engine.FileOptions{}); err != nil {
 		return err
 	}
-	_, err := h.Exec(ctx, engine.Script("join certificate and key", appendKeyScript, h.Path(file), h.Path(d.keyFile)))
+	_, err := h.Exec(ctx, engine.Script("join certificate and key", appendKeyScript, h.Path(file), h.Path(d.keyFile), h.Path(r.Path)))
 	return err
 }

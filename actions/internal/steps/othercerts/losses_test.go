@@ -5,6 +5,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"slices"
+	"strings"
 	"testing"
 
 	"certbook/actions/internal/hostio/issue"
@@ -61,4 +62,19 @@ func TestWhatAnExternalCAAddsIsNoLoss(t *testing.T) {
 	answer := issue.Request{Issuer: &issue.External{Chain: []*x509.Certificate{kubetest.Issue(t, ca, template).Cert}}}
 	w := work{exchange: exchange{answered: map[string]issue.Request{tlsFile: answer}}}
 	require.Contains(t, w.warnOfLosses(old)[0], ": otherName:1.2.3, 1.2.4;")
+}
+
+func TestAKeyKeepsItsPlaceInTheFile(t *testing.T) {
+	for _, isKeyFirst := range []bool{true, false} {
+		s := newSite(t)
+		old := kubetest.Issue(t, s.siteCA, server(t, "a.example"))
+		step := s.renewal(t, old, Entry{CA: "/srv/site.crt", CAHost: "m1"})
+		if isKeyFirst {
+			nodetest.Put(t, s.at(tlsFile), string(slices.Concat(old.KeyPEM(t), old.PEM())), 0o640)
+		}
+		nodetest.RunStep(t, step, s.lb)
+		text := nodetest.Text(t, s.at(tlsFile))
+		require.NotContains(t, text, string(old.PEM()))
+		require.Equal(t, isKeyFirst, strings.Index(text, "PRIVATE KEY") < strings.Index(text, "CERTIFICATE"))
+	}
 }
