@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"sync"
 
 	"certbook/engine"
@@ -15,8 +16,14 @@ import (
 // This file loads the commands that advice compares, with the loader of a run.
 
 // Loader returns what loads commands for the hosts of an invocation. It leaves the inventory's secrets closed.
+// It returns nil if an inventory is a pipe, because reading that again could wait for ever.
 func Loader(in *engine.Invocation) procedure.Loader {
 	hosts := Documents{HostChoice: in.HostChoice, Inventory: in.Inventory, Root: in.Root}
+	for _, name := range hosts.Inventories() {
+		if info, err := os.Stat(name); err == nil && info.Mode()&os.ModeNamedPipe != 0 {
+			return nil
+		}
+	}
 	return New(Options{Documents: hosts, Lint: true}).loader()
 }
 
