@@ -40,9 +40,14 @@ func renewedOn(h overview.HostCheck) (list []procedure.Certificate) {
 		notBefore, _ := time.Parse(time.RFC3339, c.NotBefore) // A missing certificate is long overdue.
 		notAfter, _ := time.Parse(time.RFC3339, c.NotAfter)
 		beginsWithIt := func(ca certs.Certificate) bool { return ca.IsCA && ca.NotBefore == c.NotBefore }
-		if !c.IsCA && (c.Renewable || c.External || c.Due) {
-			beginsWithCA := slices.ContainsFunc(h.Expiry.Certificates, beginsWithIt)
-			list = append(list, procedure.Certificate{Name: c.Name, Path: c.Path, NotBefore: notBefore, NotAfter: notAfter, BeginsWithCA: beginsWithCA})
+		found := procedure.Certificate{Name: c.Name, Path: c.Path, NotBefore: notBefore, NotAfter: notAfter}
+		switch {
+		case !c.IsCA && (c.Renewable || c.External || c.Due):
+			found.BeginsWithCA = slices.ContainsFunc(h.Expiry.Certificates, beginsWithIt)
+			list = append(list, found)
+		case c.Listed:
+			found.IsOfOtherService = true
+			list = append(list, found)
 		}
 	}
 	return list

@@ -229,3 +229,15 @@ func TestUnfinishedRunComesBeforeDismissingPendingWork(t *testing.T) {
 	c.Unfinished = []Unfinished{{Run: otherRun}}
 	assert.Equal(t, "or, once no run is unfinished, dismiss all pending work", c.withPending(nil, nil, c.scope())[1].Text)
 }
+
+func TestCheckThatHasReadAnotherCertificateSettlesItsRenewal(t *testing.T) {
+	for daysLeft, isPending := range map[time.Duration]bool{300: false, 45: true} {
+		work := pendingWork("renew")
+		work.RenewBefore, work.OtherCertificates = 60*day, []string{"/etc/haproxy/tls.crt"}
+		c := newCheckout(t).remembering(365, recordOf(work))
+		other := certs.Certificate{Path: work.OtherCertificates[0], Listed: true, NotAfter: now.Add(daysLeft * day).Format(time.RFC3339)}
+		c.Hosts[0].Expiry.Certificates = append(c.Hosts[0].Expiry.Certificates, other)
+		c.settle()
+		assert.Equal(t, isPending, len(c.memory.Site.Pending) > 0, "%d days are left", daysLeft)
+	}
+}

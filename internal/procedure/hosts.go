@@ -19,6 +19,7 @@ type Certificate struct {
 	Name, Path          string
 	NotBefore, NotAfter time.Time
 	BeginsWithCA        bool // kubeadm up to 1.30 gives each certificate the NotBefore of its CA.
+	IsOfOtherService    bool // Only other_certificates has it renewed, with a validity of its own.
 }
 
 // issued returns when the certificate was signed. Its validity is a number of whole hours, and the rest is backdating.
@@ -69,9 +70,13 @@ func (w Work) isDoneOn(hosts map[string]Host) bool {
 
 // wouldRenew reports whether the work still has to renew a certificate that was read at some time.
 func (w Work) wouldRenew(c Certificate, requested, read time.Time) bool {
-	isChosen := len(w.Names) == 0 || slices.Contains(w.Names, c.Name)
 	isNewer := c.issued().After(requested) && c.issued().Before(read.Add(time.Hour))
+	isDue := c.NotAfter.Before(read.Add(w.RenewBefore))
+	if c.IsOfOtherService {
+		return slices.Contains(w.OtherCertificates, c.Path) && isDue && !isNewer
+	}
+	isChosen := len(w.Names) == 0 || slices.Contains(w.Names, c.Name)
 	hasOtherValidity := w.Validity != 0 && c.NotAfter.Sub(c.issued()) != w.Validity
-	isWanted := len(w.Requests) > 0 || hasOtherValidity || c.NotAfter.Before(read.Add(w.RenewBefore))
+	isWanted := len(w.Requests) > 0 || hasOtherValidity || isDue
 	return isChosen && isWanted && !isNewer
 }

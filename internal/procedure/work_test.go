@@ -43,7 +43,7 @@ func TestHostsDecideWhatIsPending(t *testing.T) {
 	} {
 		signed := requested.Add(c.signed)
 		for _, backdated := range []time.Duration{0, 5 * time.Minute, 900 * day} {
-			cert := Certificate{"apiserver", "/apiserver.crt", signed.Add(-backdated), signed.Add(365 * day), backdated > day}
+			cert := Certificate{"apiserver", "/apiserver.crt", signed.Add(-backdated), signed.Add(365 * day), backdated > day, false}
 			host, record := Host{requested.Add(day), []Certificate{cert}}, Record{Pending: []Work{work(c.line)}}
 			assert.Equal(t, c.isDone, len(record.Settled(map[string]Host{"m1": host, "m2": host}, false).Pending) == 0, "%+v %v", c, backdated)
 			assert.Len(t, record.Settled(map[string]Host{"m1": host}, false).Pending, 1, "m2 was not read")
