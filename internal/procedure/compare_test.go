@@ -64,7 +64,9 @@ func TestUnfinishedWorkKeepsItsOneCommand(t *testing.T) {
 	dir := newSite(t)
 	for _, old := range []Procedure{{Playbook: "rotate-ca"}, {Playbook: "renew", Waits: true}} {
 		old.Settings = flags(dir, "incident change=1")
-		choice := recordOf(old).Choose(old.Playbook, Settings{}, todayIn(dir))
+		later := renewal(dir, "smoke")
+		later.Playbook = "kubelets"
+		choice := recordOf(old, later).Choose(old.Playbook, Settings{}, todayIn(dir))
 		assert.Equal(t, "incident change=1", shown(dir, Settings(choice.First).Parts()))
 		assert.Equal(t, advice.Settings{}, choice.Second)
 	}

@@ -31,6 +31,9 @@ func (r Record) index(playbook string) int {
 // Old returns the old command for a playbook: its own last one, or else that of the renewal. A later command of another
 // playbook has only had what it could use, so it takes that place only if it has brought further steps, or if nothing is lost.
 func (r Record) Old(playbook string) (old Procedure, isKnown bool) {
+	if p, wasUsed := r.Of(playbook); wasUsed && (p.isRotating() || p.Waits) { // Work that has been begun keeps its command.
+		return p, true
+	}
 	own := r.index(playbook)
 	if own < 0 {
 		own = r.index("renew")
