@@ -95,3 +95,9 @@ func TestNoTwoStepsHaveTheSameTitle(t *testing.T) {
 		titles = append(titles, worded.Text)
 	}
 }
+
+func TestRepairListsWhatItTakesFromTheOldCommand(t *testing.T) {
+	old := advice.Settings{Vars: []string{"ticket.yaml"}, Outdated: []string{"ticket.yaml"}}
+	scope := advice.Scope{Settings: func(string) advice.Settings { return old }}
+	assert.Equal(t, old.Outdated, scope.Complete(advice.Advice{Verb: advice.VerbRepair}).Outdated.List())
+}

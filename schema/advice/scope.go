@@ -57,6 +57,9 @@ func (s Scope) Complete(a Advice) Advice {
 		settings := s.SettingsFor(a)
 		a.Copy, a.Outdated = settings.Copy, Join(settings.Outdated...)
 	}
+	if a.Verb == VerbRepair {
+		a.Outdated = Join(s.SettingsFor(a).Outdated...)
+	}
 	if s.NoWorkers && a.Runs(Kubelets) {
 		a = a.After(display.Message("name the workers in the group workers of an inventory, then"))
 	}
