@@ -5,7 +5,6 @@ import (
 
 	"certbook/internal/procedure"
 	"certbook/schema/advice"
-	"certbook/schema/display"
 )
 
 // A script gets only the first of today's command and the old one. This file shows both to a person.
@@ -70,18 +69,4 @@ func (c Cluster) noteOnMissingFiles() string {
 		return ""
 	}
 	return c.choiceFor(advice.Renew).Note
-}
-
-// timerAdvice says how to install a timer that runs the first command for a renewal.
-func (c Cluster) timerAdvice(l display.Language) string {
-	settings := c.choiceFor(advice.Renew).First
-	if len(settings.Outdated) > 0 {
-		return l.Text(display.Message("This machine has no timer that renews certificates. To get one suggested, "+
-			"put what every renewal needs of this under overlays: or vars: in the inventory: %s", display.Names(settings.Outdated, 0)))
-	}
-	if outline, err := c.today().Load(advice.Renew, procedure.Settings(settings)); err == nil && outline.AlwaysRenews() {
-		return l.Text(display.Message("This machine has no timer that renews certificates. None is suggested, because it would renew " +
-			"every night. In the inventory, set force to false, and renew_before to less than the validity."))
-	}
-	return c.readerScope().Text(l, display.Message(NoTimer))
 }

@@ -14,6 +14,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -308,4 +309,18 @@ func (c Cluster) clusterWarnings() (warnings []string) {
 		warnings = append(warnings, h.Cluster.Warnings...)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(warnings)))
+}
+
+// timerAdvice says how to install a timer that runs the first command for a renewal.
+func (c Cluster) timerAdvice(l display.Language) string {
+	settings := c.choiceFor(advice.Renew).First
+	if len(settings.Outdated) > 0 {
+		return l.Text(display.Message("This machine has no timer that renews certificates. To get one suggested, "+
+			"put what every renewal needs of this under overlays: or vars: in the inventory: %s", display.Names(settings.Outdated, 0)))
+	}
+	if outline, err := c.today().Load(advice.Renew, procedure.Settings(settings)); err == nil && outline.AlwaysRenews() {
+		return l.Text(display.Message("This machine has no timer that renews certificates. None is suggested, because it would renew " +
+			"every night. In the inventory, set force to false, and renew_before to less than the validity."))
+	}
+	return c.readerScope().Text(l, display.Message(NoTimer))
 }

@@ -29,7 +29,7 @@ func TestStoredProcedure(t *testing.T) {
 
 		u.write("new/inventory.yaml", read(u, u.dir, "inventory.yaml"))
 		u.write("new/window.yaml", read(u, u.dir, "window.yaml"))
-		require.Regexp(u, `to run with those steps: .* -i \S+ -f \S+new/window.yaml --set keep_backups=3\n`,
+		require.Regexp(u, `to run with those steps: .* -i \S+ -f \S+incident.yaml -f \S+new/window.yaml --set keep_backups=3\n`,
 			u.run(u.now, "plan --set force=true -i new/inventory.yaml").stderr)
 	})
 }

@@ -138,7 +138,11 @@ func (c advisedCommands) all(args []string) (labels, commands []string) {
 		command.Playbook, flags = flags[0], flags[1:]
 	}
 	withSet := command
-	withSet.Set = advice.Parse("certbook run " + string(advice.Join(flags...))).Set
+	for i := 1; i < len(flags); i++ {
+		if flags[i-1] == "--set" {
+			withSet = withSet.With(flags[i])
+		}
+	}
 	choice := c.scope.ChoiceFor(withSet)
 	line := func(settings advice.Settings) string {
 		command.Copy = settings.Copy
