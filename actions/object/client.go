@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/url"
 	"path"
@@ -15,6 +14,7 @@ import (
 	"certbook/actions/internal/model/fields"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
@@ -241,5 +241,5 @@ func (c client) pathInAPI(ctx context.Context) (string, error) {
 			return address.EscapedPath(), nil
 		}
 	}
-	return "", errors.New("this kubectl does not tell the path of " + c.id.String() + "; install kubectl 1.20 or later")
+	return "", display.Errorf("this kubectl does not tell the path of %s; install kubectl 1.20 or later", c.id)
 }

@@ -46,7 +46,7 @@ type record struct {
 func readRecord(ctx context.Context, p engine.Probe, w engine.Workspace) (record, error) {
 	r := record{dir: w.Replaced()}
 	out, err := p.Query(ctx, engine.Script("list the changes in "+r.dir, listScript, p.Path(r.dir)))
-	for _, name := range strings.Fields(string(out.Stdout)) {
+	for name := range strings.FieldsSeq(string(out.Stdout)) {
 		switch name {
 		case "none":
 			r.isMissing = true
