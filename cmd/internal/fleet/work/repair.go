@@ -8,6 +8,7 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
+	"certbook/internal/procedure"
 	"certbook/playbooks/launch"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -87,11 +88,15 @@ func (c Cluster) repairAdvice(ctx context.Context) []string {
 // the inventory, so that the command never means this machine.
 func renewalScope(ctx context.Context, o launch.Options) (scope advice.Scope, compiles bool) {
 	job, err := launch.New(o).Load(ctx, advice.Renew)
-	if err == nil {
-		_, err = job.Compile()
-	}
-	if err != nil {
+	if err != nil || !isValidRenewal(o) {
 		return advice.Scope{Hosts: []string{"-i", o.Inventory}, Cluster: o.Name, RunDir: o.RunDir}, false
 	}
 	return job.Scope(), true
+}
+
+// isValidRenewal asks the loader that advice uses, because that starts no plugin and decrypts nothing.
+func isValidRenewal(o launch.Options) bool {
+	today := procedure.Today{Loader: launch.Loader(&engine.Invocation{HostChoice: o.HostChoice, Inventory: o.Inventory, Root: o.Root})}
+	outline, err := today.Load(advice.Renew, procedure.Settings{Overlays: o.Overlays, Vars: o.Vars, Set: o.Set})
+	return err == nil && !outline.IsInvalid
 }
