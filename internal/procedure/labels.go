@@ -18,10 +18,22 @@ func (c Comparison) OldLabel() string {
 	if !c.date.IsZero() {
 		label = display.Message("as on %s", c.date.UTC().Format("2 Jan 2006"))
 	}
+	if len(c.missing) > 0 {
+		label = display.Message("%s, but without %s", label, display.Names(c.missing, 0))
+	}
 	if len(c.Old.Redacted()) > 0 {
 		return display.Message("%s, with today's value in place of REDACTED", label)
 	}
 	return label
+}
+
+// WithOldSteps introduces the old command to a run that lacks its steps. It names what that run would lose in turn.
+func (c Comparison) WithOldSteps() string {
+	text := display.Message("to run with those steps")
+	if lost := c.describe(c.Today, c.Old, c.ofToday); len(lost) > 0 {
+		return display.Message("%s, but without %s", text, joined(lost))
+	}
+	return text
 }
 
 // TodaysLabel names every difference from the old command, as in "without site.yaml (your steps window) and validity".

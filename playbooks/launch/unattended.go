@@ -181,6 +181,9 @@ func (j *Job) concludeCheck(ctx context.Context, r *Result) {
 			fmt.Fprintf(j.cluster.opt.Notices, "not now: %s\n", display.Line(reason))
 		}
 	}
+	if len(r.Report.Holds()) > 0 { // This command takes the place of the old one, so no later run could warn.
+		j.warn(j.lacks()...)
+	}
 	if monitoring.FindNoKubectl(r.Report) {
 		r.Attention = true
 	}

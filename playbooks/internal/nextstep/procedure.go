@@ -76,7 +76,7 @@ func (a Adviser) Lacks() (warnings, notes []string) {
 	}
 	switch {
 	case len(c.Lacking) > 0:
-		warnings = []string{lacks(c.Lacking), a.withOldCommand(display.Message("to run with those steps"), c)}
+		warnings = []string{lacks(c.Lacking), a.withOldCommand(c.WithOldSteps(), c)}
 	case len(c.Lost) > 0 && isNewRun && record.BeginsRotation(in.Identity()): // A person has decided that, and no advice.
 		return []string{lacks(c.Lost), display.Message("no command does this work with all of those steps; " +
 			"to give them to every new run, move them to hook points in an overlay")}, nil

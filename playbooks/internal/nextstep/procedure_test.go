@@ -42,6 +42,14 @@ func TestRunThatLacksAGateGetsTheCommandWithIt(t *testing.T) {
 	}
 }
 
+func TestTheCommandWithTheOldStepsSaysWhichOfTodaysItLacks(t *testing.T) {
+	s := newSite(t)
+	s.conclude(s.adviser("renew smoke"), Ending{Report: changed()})
+	warnings, _ := s.adviser("renew window").Lacks()
+	require.Len(t, warnings, 2)
+	assert.Regexp(t, `^to run with those steps, but without window\S* \(your steps window\): certbook run`, warnings[1])
+}
+
 func TestStepsThatNoCommandWouldHaveOnlyGetANote(t *testing.T) {
 	s := newSite(t)
 	s.conclude(s.adviser("renew smoke"), Ending{Report: changed()})
