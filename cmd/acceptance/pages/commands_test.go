@@ -119,7 +119,7 @@ func TestSecretsPage(t *testing.T) {
 		require.NoError(t, cmd.ParseFlags(rest), command[1])
 	}
 	for _, flag := range regexp.MustCompile("--[a-z][a-z-]*").FindAllString(page, -1) {
-		if isOfOtherProgram := slices.Contains([]string{"--netrc-file", "--creds", "--proxy-user", "--user"}, flag); !isOfOtherProgram {
+		if isOfOtherProgram := slices.Contains([]string{"--netrc-file", "--cert", "--creds", "--dest-creds", "--proxy-user", "--user"}, flag); !isOfOtherProgram {
 			require.True(t, understands([]string{"run", flag}) == nil || understands([]string{"plan", flag}) == nil, flag)
 		}
 	}

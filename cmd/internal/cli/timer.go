@@ -40,7 +40,7 @@ Install it on each control-plane node, or with -i on one machine for all of
 them. The timers do not start together, and a run waits while another one is
 working on the cluster.
 
-A timer with the same --name is replaced, so repeat all flags that it should keep.
+A timer with the same --name is replaced, so repeat all flags that it needs.
 The command names those that are lost, and prints the old command.
 
 If you have configured a maintenance window, the timer is scheduled inside it.

@@ -46,6 +46,9 @@ func Get(object Object, path ...string) any {
 
 // With returns a copy of an object in which a field of nested mappings has another value. nil removes the field.
 func With(object Object, path Path, value any) Object {
+	if len(path) == 0 {
+		return object
+	}
 	if value == nil && Get(object, path...) == nil {
 		return object
 	}
