@@ -41,19 +41,20 @@ func withOldOrder(path Path, applied, old, manifest any) any {
 	return items
 }
 
-// inOldOrder sorts the names that an old list has as that list does. The new names keep their places.
+// inOldOrder sorts the names that an old list has as that list does. A new name stays behind all that precede it.
 func inOldOrder(names, old []string) []string {
-	var staying []string
+	var sorted []string
 	for _, name := range old {
 		if slices.Contains(names, name) {
-			staying = append(staying, name)
+			sorted = append(sorted, name)
 		}
 	}
-	sorted := slices.Clone(names)
-	for i, name := range names {
-		if slices.Contains(old, name) {
-			sorted[i], staying = staying[0], staying[1:]
+	next := 0 // All names so far come before this place.
+	for _, name := range names {
+		if !slices.Contains(sorted, name) {
+			sorted = slices.Insert(sorted, next, name)
 		}
+		next = max(next, slices.Index(sorted, name)+1)
 	}
 	return sorted
 }
