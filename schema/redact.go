@@ -12,6 +12,17 @@ import (
 //
 // Scrub leaves these forms alone, because a file is refused if Scrub finds something in it.
 func Redact(key, text string) (clean string, hidden []string) {
+	clean, hidden = RedactLogins(key, text)
+	clean = replaceFlagValues(clean, func(value string) string {
+		hidden = append(hidden, value)
+		return redacted
+	})
+	return clean, hidden
+}
+
+// RedactLogins is [Redact] without the flags that take a password alone, such as -p of sshpass. Stored logs refer to the
+// values that it hides by their numbers.
+func RedactLogins(key, text string) (clean string, hidden []string) {
 	hide := func(value string) string {
 		hidden = append(hidden, value)
 		return redacted
@@ -19,8 +30,7 @@ func Redact(key, text string) (clean string, hidden []string) {
 	if strings.ContainsAny(text, ":,%") {
 		text = replaceLogins(text, hide)
 	}
-	text = replaceSecrets(key, text, hide)
-	clean = replaceFlagValues(text, hide)
+	clean = replaceSecrets(key, text, hide)
 	return clean, hidden
 }
 

@@ -24,7 +24,8 @@ const (
 // passwordFlags has the flags. Where a letter could mean something else, it only counts after its program.
 var passwordFlags = []passwordFlag{
 	{"pass:", flagWithPassword(`\s-(?:pass(?:in|out|word)?|passcerts)`+nextWord, `pass:`)}, // openssl
-	{"pass", flagWithPassword(`\s-(?:src|dest)?(?:store|key)pass`+nextWord, ``)},           // keytool
+	{"keytool", flagWithPassword(`\bkeytool`+otherWords+`-(?:src|dest)?storepass`+nextWord, ``)},
+	{"keytool", flagWithPassword(`\bkeytool`+otherWords+`-(?:src|dest)?keypass`+nextWord, ``)},
 	{"curl", flagWithPassword(`\bcurl`+otherWords+`(?:-E|--(?:proxy-)?cert)`+nextWord, `[^\s'":]+\.\w+:`)},
 	{"sshpass", flagWithPassword(`\bsshpass,? +-p,? *`, ``)},
 	{"mysql", flagWithPassword(`(?:`+beforeProgram+`|-- )mysql(?:admin|dump)?`+otherWords+`-p`, ``)},

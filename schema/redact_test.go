@@ -62,6 +62,8 @@ var commandLines = []string{
 	"openssl rsa -passin env:PIN",
 	`openssl rsa -passin "pass:$PIN"`,
 	"keytool -importcert -storepass <Plum7>: exit status 1",
+	"keytool -genkeypair -keypass <Plum7>",
+	"Ignoring user-specified -destkeypass value.",
 	"keytool -importcert -storepass:file /srv/pin",
 	"curl --cert /srv/client.p12:<Plum7> https://lb/",
 	"curl --cert /srv/client.pem https://lb:8443/",

@@ -3,6 +3,7 @@ package secret
 import (
 	"strings"
 
+	"certbook/schema"
 	"certbook/schema/lazy"
 )
 
@@ -32,16 +33,16 @@ const plainWords = `(?: +-{0,2}[\w/.][^\s'"();|&]*)*`
 
 // numberedPasswordsIn returns the passwords that 0.13.0 has found in a text, in its order.
 func numberedPasswordsIn(source, key, text string) []password {
-	found := passwordsIn(source, key, withNumberedLogins(text))
+	found := passwordsIn(source, key, withNumberedLogins(text), schema.RedactLogins)
 	for _, p := range found {
 		if !strings.Contains(text, p.text) { // What looked like a flag is a part of this password.
-			return passwordsIn(source, key, text)
+			return passwordsIn(source, key, text, schema.RedactLogins)
 		}
 	}
 	return found
 }
 
-// withNumberedLogins rewrites a text so that [schema.Redact] finds exactly the logins that have a number. Each of those
+// withNumberedLogins rewrites a text so that [schema.RedactLogins] finds exactly the logins that have a number. Each of those
 // gets a command of its own, and every other flag loses its dash.
 func withNumberedLogins(text string) string {
 	if !strings.Contains(text, "-") || !strings.ContainsAny(text, ":,%") {

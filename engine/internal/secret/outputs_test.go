@@ -74,3 +74,10 @@ func TestReferencesOfStoredLogsKeepTheirValues(t *testing.T) {
 		assert.Equal(t, outputs, s.JoinOutputs(s.SplitOutputs(outputs)), line)
 	}
 }
+
+func TestAPasswordAfterAFlagTakesNoNumberOfAStoredLog(t *testing.T) {
+	var s secret.Set
+	s.AddVariable("commands", []any{"sshpass -p Plum7 ssh lb", "curl -u ops:Pear8 lb"})
+	logged := map[string]any{"stdout in parts": []any{"", "vars.commands#1", ""}}
+	assert.Equal(t, map[string]any{"stdout": "Pear8"}, s.JoinOutputs(logged))
+}

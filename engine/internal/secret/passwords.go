@@ -106,7 +106,7 @@ func (s *Set) addPasswordsIn(source, key string, value any) {
 		}
 	default:
 		text := strings.Join(textsOf(v), "")
-		for _, p := range passwordsIn(source, key, text) {
+		for _, p := range passwordsIn(source, key, text, schema.Redact) {
 			s.addPassword(&s.passwords, p)
 		}
 		if source == "" {
@@ -118,9 +118,9 @@ func (s *Set) addPasswordsIn(source, key string, value any) {
 	}
 }
 
-// passwordsIn returns what [schema.Redact] hides in a text.
-func passwordsIn(source, key, text string) (found []password) {
-	_, hidden := schema.Redact(key, text)
+// passwordsIn returns what a function such as [schema.Redact] hides in a text.
+func passwordsIn(source, key, text string, redact func(key, text string) (string, []string)) (found []password) {
+	_, hidden := redact(key, text)
 	for _, word := range hidden {
 		isWholeValue := word == text
 		word = strings.Trim(strings.ReplaceAll(word, `'\''`, "'"), "\"'\n")
