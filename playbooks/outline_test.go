@@ -24,10 +24,13 @@ func TestOutlineOfRenewNamesEveryStep(t *testing.T) {
 
 	var named []string
 	previous := -1
-	basicSteps := regexp.MustCompile(`(?m)^#   (\d)  (\w+) +(\S+) *(.*)$`).FindAllStringSubmatch(text, -1)
+	basicSteps := regexp.MustCompile(`(?m)^#   (\d)  (\w+) +(\S+) +(\S+) *(.*)$`).FindAllStringSubmatch(text, -1)
 	require.Len(t, basicSteps, 7)
 	for _, row := range basicSteps {
-		number, id, action, variables := row[1], row[2], row[3], row[4]
+		number, id, action, file, variables := row[1], row[2], row[3], row[4], row[5]
+		included, err := files.ReadFile("steps/" + file)
+		require.NoError(t, err)
+		require.Contains(t, string(included), "- id: "+id+"\n")
 		at := slices.Index(ids, id)
 		require.Greater(t, at, previous, "%s is missing or out of order", id)
 		step := book.Steps()[at]
