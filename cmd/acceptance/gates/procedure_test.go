@@ -57,6 +57,12 @@ func TestRunNoticesWhatItLacks(t *testing.T) {
 	require.Equal(t, 2, strings.Count(r.says(0, ours+" --yes --set text=d"), lacking), "at the start and in the summary")
 }
 
+func TestHeldBackTimerSaysWhatItLacks(t *testing.T) {
+	r := siteWithProcedure(t)
+	r.write("freeze.yaml", `{version: 1, insert: [{at: before_run, steps: [{id: freeze, action: postpone, with: {reason: freeze}}]}]}`)
+	require.Contains(t, r.says(0, ours+" --unattended -f freeze.yaml --set text=b"), lacking)
+}
+
 func TestRollbackOnlyNotesTheHooksThatItLacks(t *testing.T) {
 	r := siteWithProcedure(t)
 	r.write("ours.yaml", strings.Replace(asRenewal, "}}]}", "}}, {place: after_host}]}", 1))
