@@ -165,7 +165,7 @@ func explainSudo(h *Host, err error) error {
 	case strings.Contains(text, "must have a tty"):
 		return display.WithFix(sudoError(display.Message("%s: sudo requires a terminal", h.userLabel())),
 			display.Message("add \"Defaults:%s !requiretty\" to sudoers", h.user))
-	case strings.Contains(text, "sh: Permission denied"):
+	case strings.Contains(text, "sh: Permission denied"), strings.Contains(text, "sh: Success"): // The exec of bash 4 loses its error.
 		return display.WithFix(sudoError(display.Message("%s: sudo does not allow commands to start others", h.userLabel())),
 			display.Message("add \"Defaults:%s !noexec\" to sudoers", h.user))
 	case strings.Contains(text, "sudo: not found"), strings.Contains(text, "sudo: command not found"):
