@@ -27,11 +27,11 @@ func (c Comparison) OldLabel() string {
 	return label
 }
 
-// WithOldSteps introduces the old command to a run that lacks its steps. It names what that run would lose in turn.
+// WithOldSteps introduces the old command to a run that lacks its steps. It names the steps that this run has instead.
 func (c Comparison) WithOldSteps() string {
 	text := display.Message("to run with those steps")
-	if lost := c.describe(c.Today, c.Old, c.ofToday); len(lost) > 0 {
-		return display.Message("%s, but without %s", text, joined(lost))
+	if slices.ContainsFunc(c.ofToday, func(d difference) bool { return d.kind == addsStep }) {
+		return display.Message("%s, but without %s", text, joined(c.describe(c.Today, c.Old, c.ofToday)))
 	}
 	return text
 }

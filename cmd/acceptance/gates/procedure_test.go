@@ -48,7 +48,7 @@ func TestRunNoticesWhatItLacks(t *testing.T) {
 	require.Empty(t, r.says(0, ours+" --unattended"))
 
 	_, asked := r.answer(ours+" --set text=b", "yes")
-	require.Regexp(t, `to run with those steps, but without text: certbook run \S+ours.yaml .*-f \S+gate.yaml\nRun this plan\?`, asked)
+	require.Regexp(t, `to run with those steps: certbook run \S+ours.yaml .*-f \S+gate.yaml\nRun this plan\?`, asked)
 	require.Contains(t, asked, "this one goes without gate.yaml (your steps hold), but with text")
 	require.Contains(t, r.says(0, "audit show -o json"), lacking)
 	require.NotContains(t, r.says(0, ours+" --yes --set text=c"), "lacks", "the user has gone on without them")
@@ -93,7 +93,7 @@ func TestGateThatLosesItsVariableIsLacked(t *testing.T) {
 	status := r.says(3, "status")
 	require.Regexp(t, `certbook run .* --set stage=prod`, status)
 	require.NotContains(t, status, "certbook install-timer")
-	require.Regexp(t, `to run with those steps[^:]*: .* --set stage=prod`, r.says(0, ours+" --yes -f gate.yaml --set text=b"))
+	require.Regexp(t, `to run with those steps: .* --set stage=prod`, r.says(0, ours+" --yes -f gate.yaml --set text=b"))
 }
 
 func TestOnlyTheSameWorkFinishesPendingWork(t *testing.T) {
@@ -132,7 +132,7 @@ func TestForgottenOverlayKeepsItsPrecedence(t *testing.T) {
   {id: hold, action: postpone, when: vars.frozen, with: {reason: freeze}}]}]}`)
 	r.write("prod.yaml", `{version: 1, vars: {frozen: true}}`)
 	r.says(0, ours+" --yes -f gate.yaml -f prod.yaml --set text=b")
-	require.Regexp(t, `to run with those steps[^:]*: .* -f \S+gate.yaml -f \S+prod.yaml`, r.says(0, "plan ours.yaml -i canary.yaml -f gate.yaml --set text=b"))
+	require.Regexp(t, `to run with those steps: .* -f \S+gate.yaml -f \S+prod.yaml`, r.says(0, "plan ours.yaml -i canary.yaml -f gate.yaml --set text=b"))
 }
 
 func TestRolloutNoticesWhatItLacks(t *testing.T) {
