@@ -150,6 +150,9 @@ func (s site) files() map[string]string {
 			if err != nil {
 				return err
 			}
+			if info.Name() == ".rnd" { // OpenSSL 1.0.2 keeps its random seed in the home directory.
+				return nil
+			}
 			stat := info.Sys().(*syscall.Stat_t)
 			all[name] = fmt.Sprint(info.Mode(), stat.Uid, stat.Gid, " inode ", stat.Ino)
 			if info.Mode().IsRegular() {
