@@ -37,6 +37,9 @@ type Kubelet struct {
 	SwapAllowed        bool   // whether it starts with swap enabled
 	ManifestsDir       string // from its configuration files, or ""
 	Endpoint           string // containerRuntimeEndpoint in its configuration files, or ""
+
+	// Version stands in for the cluster's version on a host without an API server. No file has it, so Survey leaves it unknown.
+	Version Version
 }
 
 // nodePrefix precedes the node's name in the common name of a kubelet's client certificate.
@@ -86,10 +89,13 @@ func decimal(text string) string {
 // kubeletArgs returns the flags with which systemd starts the kubelet. There, a variable in an environment file
 // replaces that of a drop-in.
 //
-// If no unit names a command and environment files, it collects the flags of all files in the usual order: unit,
-// drop-ins, kubeadm's file, the administrator's.
+// If the unit does not show where the flags come from, as when it starts a script, it collects the flags of all files
+// in the usual order: unit, drop-ins, kubeadm's file, the administrator's.
 func (l Layout) kubeletArgs() Args {
-	if unit, _ := l.unit("kubelet"); unit.program != "" && len(unit.environment) > 0 {
+	unit, _ := l.unit("kubelet")
+	namesEnvironmentFiles := unit.program != "" && len(unit.environment) > 0
+	hasOwnFlags := path.Base(unit.program) == "kubelet" && len(unit.Args) > 0
+	if namesEnvironmentFiles || hasOwnFlags {
 		return unit.Args
 	}
 	var ofUnit, ofKubeadm, ofSite Args

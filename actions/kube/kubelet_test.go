@@ -34,9 +34,38 @@ func TestTheSitesFlagsOverrideThoseOfKubeadmAndTheUnit(t *testing.T) {
 	k := Survey(filesOf(map[string]string{
 		"/etc/default/kubelet":                "ARGS=--a=site",
 		kubeadmFlags:                          `ARGS="--a=kubeadm --b=kubeadm"`,
-		"/etc/systemd/system/kubelet.service": "ExecStart=/usr/bin/kubelet --a=unit --b=unit --c=unit",
+		"/etc/systemd/system/kubelet.service": "ExecStart=/opt/start-node --a=unit --b=unit --c=unit",
 	})).Kubelet
 	require.Equal(t, Args{"--a=unit", "--b=unit", "--c=unit", "--a=kubeadm", "--b=kubeadm", "--a=site"}, k.Args)
+}
+
+// TestTheLastCommandOfTheKubeletCounts has the drop-ins of an external etcd's host beside the files of the packages.
+func TestTheLastCommandOfTheKubeletCounts(t *testing.T) {
+	const (
+		packaged = "/usr/lib/systemd/system/kubelet.service"
+		dropIns  = "/etc/systemd/system/kubelet.service.d/"
+		config   = "--config=" + dropIns + "kubelet.conf"
+		start    = "ExecStart=\nExecStart=/usr/bin/kubelet "
+	)
+	for name, dropIn := range map[string]string{
+		"as on kubernetes.io":       start + config + "\nRestart=always",
+		"without environment files": "Environment=\nEnvironmentFile=\n" + start + config,
+		"after another command":     "EnvironmentFile=\n" + start + "--container-runtime=docker\n" + start + config,
+		"from a variable":           "EnvironmentFile=\nEnvironment=ETCD=" + config + "\n" + start + "$ETCD",
+	} {
+		l := Survey(filesOf(map[string]string{
+			packaged: "[Service]\nExecStart=/usr/bin/kubelet",
+			packaged + ".d/10-kubeadm.conf": "[Service]\nEnvironment=CONFIG=--config=" + kubeletConfig + "\nEnvironmentFile=-" + kubeadmFlags + "\n" +
+				start + "$CONFIG $KUBELET_KUBEADM_ARGS",
+			kubeadmFlags:                             "KUBELET_KUBEADM_ARGS=--container-runtime-endpoint=/run/left-over.sock",
+			dropIns + "20-etcd-service-manager.conf": "[Service]\n" + dropIn,
+			dropIns + "kubelet.conf":                 "kind: KubeletConfiguration\ncontainerRuntimeEndpoint: unix:///run/crio/crio.sock",
+		}))
+		require.Equal(t, Args{config}, l.Kubelet.Args, name)
+		runtime, err := DetectRuntime(l)
+		require.NoError(t, err, name)
+		require.Equal(t, CRIO, runtime.Kind, name)
+	}
 }
 
 func TestRotationIsOnlyCalledOffIfThatIsCertain(t *testing.T) {

@@ -52,6 +52,9 @@ func DetectRuntime(l Layout) (Runtime, error) {
 		return runtimeAt(l.Kubelet.Endpoint, "containerRuntimeEndpoint")
 	}
 	v, err := l.Version()
+	if err != nil && l.Kubelet.Version.Known() {
+		v, err = l.Kubelet.Version, nil
+	}
 	if err != nil && args.Value("network-plugin") != "" { // only dockershim has it; on a worker no image tells the version
 		return Runtime{Kind: Docker, From: "--network-plugin"}, nil
 	}

@@ -64,6 +64,18 @@ func FindRuntime(ctx context.Context, p engine.Probe, layout kube.Layout) (Conta
 	return Containers{Runtime: runtime, Tool: tool, units: units, pods: pods}, err
 }
 
+// needsVersionForRuntime reports whether a host runs etcd with the default runtime of its kubelet, and has no API server
+// whose image would tell which one that is.
+func needsVersionForRuntime(layout kube.Layout) bool {
+	_, hasAPIServer := layout.Pods.Component(kube.APIServer)
+	_, hasEtcd := layout.Pods.Component(kube.Etcd)
+	if hasAPIServer || !hasEtcd {
+		return false
+	}
+	_, err := kube.DetectRuntime(layout)
+	return err != nil
+}
+
 // firstTool returns the first of the programs that is installed, or "".
 func firstTool(ctx context.Context, p engine.Probe, names ...string) (string, error) {
 	out, err := p.Query(ctx, engine.Script("look for "+strings.Join(names, ", "), whichScript, names...))

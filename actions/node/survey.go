@@ -46,6 +46,9 @@ func survey(ctx context.Context, p engine.Probe) (kube.Layout, error) {
 		}
 		patterns = append(patterns, more...)
 	}
+	if needsVersionForRuntime(layout) {
+		layout.Kubelet.Version, _ = KubeadmVersion(ctx, p) // Without a version, DetectRuntime says that it is unknown.
+	}
 	return layout, nil
 }
 

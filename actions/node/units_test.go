@@ -114,3 +114,36 @@ func TestFindRuntime(t *testing.T) {
 		}
 	}
 }
+
+func TestKubeadmTellsTheDefaultRuntimeOfAnEtcdHost(t *testing.T) {
+	for version, want := range map[string]struct{ tool, problem string }{
+		"v1.20.3": {tool: "docker"},
+		"v1.25.3": {problem: "set containerRuntimeEndpoint"},
+		"v1.34.3": {tool: "crictl"},
+		"":        {problem: "version is unknown"},
+	} {
+		n := nodetest.NewNode(t, "crictl", "docker")
+		n.Kubeadm = version
+		n.Delete("/var/lib/kubelet/config.yaml")
+		for _, component := range []string{kube.APIServer, kube.ControllerManager, kube.Scheduler} {
+			n.Delete("/etc/kubernetes/manifests/" + component + ".yaml")
+		}
+		layout, err := Survey(t.Context(), n)
+		require.NoError(t, err)
+		runtime, err := FindRuntime(t.Context(), n, layout)
+		if want.problem != "" {
+			require.ErrorContains(t, err, want.problem, version)
+			continue
+		}
+		require.NoError(t, err, version)
+		require.Equal(t, want.tool, runtime.Tool, version)
+	}
+}
+
+func TestASurveyOfAKnownRuntimeRunsNoCommand(t *testing.T) {
+	n := nodetest.NewNode(t, "crictl")
+	n.Delete("/etc/kubernetes/manifests/kube-apiserver.yaml")
+	_, err := Survey(t.Context(), n)
+	require.NoError(t, err)
+	require.Empty(t, n.Calls("Query"))
+}
