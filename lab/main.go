@@ -36,12 +36,13 @@ const usage = `usage: go run ./lab COMMAND
   reset                          restore the state after up
   down                           remove the lab
   expire [DURATION] [HOST...]    issue certificates that expire after DURATION; default -1m: expired
-  expire-etcd DURATION [CA]      the same for all certificates of --systemd-etcd, and for their CA
+  expire-etcd DURATION [CA]      the same for all certificates of --external-etcd or --systemd-etcd, and for the latter's CA
   restart [HOST...]              restart kubelets and pods at once, like a power failure
   fault NAME HOST                inject a fault; without arguments, list all faults
   kubectl ARG...                 run kubectl through the load balancer
-  exec HOST COMMAND...           run a command on a master
+  exec HOST COMMAND...           run a command on a node
 
+Without hosts, expire and restart act on the masters and on an external etcd.
 State, logs, keys and an inventory for Certbook are in the directory .lab.
 `
 
@@ -83,7 +84,7 @@ func run(ctx context.Context, args []string) error {
 	case "up":
 		err := l.Up(ctx)
 		if err == nil && expire != 0 {
-			err = l.Expire(ctx, expire, l.Nodes...)
+			err = l.ExpireAll(ctx, expire)
 		}
 		return err
 	case "down":
@@ -104,10 +105,10 @@ func parseUp(args []string, opt *cluster.Options, expire *time.Duration) ([]stri
 	f.BoolVar(&opt.Worker, "worker", false, "add a worker node")
 	f.BoolVar(&opt.Life, "life", false, "add a worker, kube-proxy, a pod that uses the API, and an aggregated API")
 	f.StringVar(&opt.Version, "version", cluster.Versions()[0], fmt.Sprintf("version of Kubernetes, one of %q", cluster.Versions()))
-	f.BoolVar(&opt.ExternalEtcd, "external-etcd", false, "run etcd on its own node")
+	f.BoolVar(&opt.ExternalEtcd, "external-etcd", false, "run etcd on three nodes of its own")
 	f.BoolVar(&opt.SystemdEtcd, "systemd-etcd", false, "run etcd as a systemd unit, as Kubespray and KubeKey do")
 	f.BoolVar(&opt.SystemdComponents, "systemd-components", false, "run the API servers and schedulers as systemd units")
-	f.DurationVar(expire, "expire", 0, "issue certificates for the masters that expire after this time; -1m: expired")
+	f.DurationVar(expire, "expire", 0, "issue certificates for the masters and an external etcd that expire after this time; -1m: expired")
 	f.BoolVar(&opt.Aged, "aged", false, "like a cluster after years of use: unusual files, old objects, expired serving certificates of kubelets")
 	f.BoolVar(&opt.ExternalCA, "external-ca", false, "remove the CAs' keys from the masters")
 	err := f.Parse(args)
@@ -125,7 +126,10 @@ func runOn(ctx context.Context, l *cluster.Lab, command string, args []string) e
 				return fmt.Errorf("expire: want a duration like 3m or -1m: %w", err)
 			}
 		}
-		nodes, err := l.Select(args[min(1, len(args)):]...)
+		if len(args) < 2 {
+			return l.ExpireAll(ctx, validity)
+		}
+		nodes, err := l.Select(args[1:]...)
 		if err != nil {
 			return err
 		}
@@ -168,13 +172,19 @@ func runOn(ctx context.Context, l *cluster.Lab, command string, args []string) e
 // expireEtcd runs the command expire-etcd.
 func expireEtcd(ctx context.Context, l *cluster.Lab, args []string) (err error) {
 	var validity [2]time.Duration // of the certificates, and of the CA
-	if len(args) == 0 || len(args) > len(validity) || !l.SystemdEtcd {
-		return errors.New("expire-etcd: want one or two durations, and a lab with --systemd-etcd")
+	if len(args) == 0 || len(args) > len(validity) || !l.SystemdEtcd && !l.ExternalEtcd {
+		return errors.New("expire-etcd: want one or two durations, and a lab with --external-etcd or --systemd-etcd")
+	}
+	if len(args) == 2 && !l.SystemdEtcd {
+		return errors.New("expire-etcd: a duration for the CA needs a lab with --systemd-etcd")
 	}
 	for i, arg := range args {
 		if validity[i], err = time.ParseDuration(arg); err != nil {
 			return fmt.Errorf("expire-etcd: want a duration like 3m or -1m: %w", err)
 		}
+	}
+	if len(args) == 1 {
+		return l.ExpireEtcd(ctx, validity[0])
 	}
 	return l.ExpireEtcdUnits(ctx, validity[0], validity[1])
 }

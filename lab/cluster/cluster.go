@@ -29,8 +29,8 @@ type Options struct {
 	Masters      int    // 1 or 3
 	Worker       bool   // an additional worker node, joined with kubeadm
 	Life         bool   // a worker, kube-proxy, a pod that uses the API, and an aggregated API
-	ExternalEtcd bool   // etcd runs on its own node, and the masters do not have the key of its CA
-	SystemdEtcd  bool   // etcd is a systemd unit, as with Kubespray and KubeKey; on the masters, or with ExternalEtcd on its own node
+	ExternalEtcd bool   // etcd runs on three nodes of its own, and the masters do not have the key of its CA
+	SystemdEtcd  bool   // etcd is a systemd unit, as with Kubespray and KubeKey; on the masters, or with ExternalEtcd on its own nodes
 	ExternalCA   bool   // no master has the key of a CA; the keys are in the lab's directory
 	Disposable   bool   // no snapshot is made, so Reset does not work
 	Aged         bool   // like a cluster after years of use
@@ -113,7 +113,9 @@ func Open(dir string, opt Options, out io.Writer) (*Lab, error) {
 		l.Workers = []Node{{Host: "w1", Name: "node-w", Address: prefix + "31"}}
 	}
 	if opt.ExternalEtcd {
-		l.Etcd = []Node{{Host: "e1", Name: "etcd-a", Address: prefix + "21"}}
+		for i := 1; i <= 3; i++ {
+			l.Etcd = append(l.Etcd, Node{Host: fmt.Sprintf("e%d", i), Name: fmt.Sprintf("etcd-%c", 'a'+i-1), Address: fmt.Sprint(prefix, 20+i)})
+		}
 	}
 	l.docker, err = newEngine()
 	return l, err
@@ -293,10 +295,10 @@ func (l *Lab) Connect(ctx context.Context) error {
 	return nil
 }
 
-// Select returns the nodes with the given names; without names, the masters.
+// Select returns the nodes with the given names; without names, those of an external etcd and the masters.
 func (l *Lab) Select(names ...string) ([]Node, error) {
 	if len(names) == 0 {
-		return l.Nodes, nil
+		return slices.Concat(l.Etcd, l.Nodes), nil
 	}
 	var nodes []Node
 	for _, h := range names {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,12 +14,18 @@ import (
 // Expire replaces the nodes' certificates by ones with the given remaining validity; if
 // it is negative, they have expired. kubeadm sets the beginning five minutes in the
 // past, so the minimum is -5m. The certificate of a worker is issued on the first
-// master.
+// master, and those of an external etcd's member on the first member.
 func (l *Lab) Expire(ctx context.Context, validity time.Duration, nodes ...Node) error {
 	if validity <= -5*time.Minute {
 		return fmt.Errorf("%s: such certificates would end before they begin; more than -5m", validity)
 	}
 	return each(nodes, func(n Node) error {
+		if l.bare(n) {
+			return errors.New("the certificates of etcd as a unit only expire together, with expire-etcd")
+		}
+		if slices.Contains(l.Etcd, n) {
+			return l.issueToMember(ctx, n, validity)
+		}
 		config := fmt.Sprintf(`apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration
 localAPIEndpoint: {advertiseAddress: %s}
@@ -43,13 +50,27 @@ certificateValidityPeriod: %s
 	})
 }
 
-// ExpireEtcd does the same for a node of an external etcd, and for its copy of the
-// masters' client certificate.
-func (l *Lab) ExpireEtcd(ctx context.Context, validity time.Duration, nodes ...Node) error {
-	return each(nodes, func(n Node) error {
-		_, err := l.Run(ctx, n, "sh", "-ec", expireEtcdScript, "sh", validity.String())
+// ExpireEtcd does the same for all members of an etcd that is external or a unit, and for the masters' client
+// certificates for it. With a stacked etcd it does nothing.
+func (l *Lab) ExpireEtcd(ctx context.Context, validity time.Duration) error {
+	if l.SystemdEtcd {
+		return l.ExpireEtcdUnits(ctx, validity, 0)
+	}
+	if !l.ExternalEtcd {
+		return nil
+	}
+	if err := l.Expire(ctx, validity, l.Etcd...); err != nil {
 		return err
-	})
+	}
+	return each(l.Nodes, func(n Node) error { return l.Carry(ctx, l.Etcd[0], n, etcdClientCert, etcdClientKey) })
+}
+
+// ExpireAll does the same for the masters, and for an external etcd.
+func (l *Lab) ExpireAll(ctx context.Context, validity time.Duration) error {
+	if err := l.Expire(ctx, validity, l.Nodes...); err != nil || !l.ExternalEtcd {
+		return err
+	}
+	return l.ExpireEtcd(ctx, validity)
 }
 
 // RestartAll restarts the kubelets and all static pods at once, like a power failure.

@@ -2,82 +2,25 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 )
 
-// Files on a master for an external etcd.
-var etcdClient = []string{"etcd/ca.crt", "apiserver-etcd-client.crt", "apiserver-etcd-client.key"}
-
 const pki = "/etc/kubernetes/pki/"
 
-// etcdConfig returns the etcd section of the ClusterConfiguration.
-func (l *Lab) etcdConfig() string {
-	if l.SystemdEtcd {
-		return l.etcdUnitConfig()
-	}
-	if len(l.Etcd) == 0 {
-		return fmt.Sprintf("etcd: {local: {imageTag: %s}}\n", l.tag("etcd"))
-	}
-	var endpoints []string
-	for _, n := range l.Etcd {
-		endpoints = append(endpoints, "https://"+n.Address+":2379")
-	}
-	return fmt.Sprintf("etcd: {external: {endpoints: [%q], caFile: %[2]s%[3]s, certFile: %[2]s%[4]s, keyFile: %[2]s%[5]s}}\n",
-		strings.Join(endpoints, `", "`), pki, etcdClient[0], etcdClient[1], etcdClient[2])
-}
-
-// externalEtcd starts etcd on its nodes, and copies the files that the API server needs
-// as a client to the first master.
-func (l *Lab) externalEtcd(ctx context.Context) error {
-	if l.SystemdEtcd {
-		return l.systemdEtcd(ctx)
-	}
-	for _, n := range l.Etcd {
-		config := fmt.Sprintf(`apiVersion: kubeadm.k8s.io/v1beta4
-kind: InitConfiguration
-localAPIEndpoint: {advertiseAddress: %[1]s}
-nodeRegistration: %[2]s
----
-apiVersion: kubeadm.k8s.io/v1beta4
-kind: ClusterConfiguration
-kubernetesVersion: v%[3]s
-imageRepository: registry.k8s.io
-etcd:
-  local:
-    serverCertSANs: [%[1]s]
-    peerCertSANs: [%[1]s]
-    extraArgs:
-    - {name: initial-cluster, value: "%[4]s=https://%[1]s:2380"}
-    - {name: initial-cluster-state, value: new}
-    - {name: name, value: %[4]s}
-    - {name: listen-peer-urls, value: "https://%[1]s:2380"}
-    - {name: listen-client-urls, value: "https://%[1]s:2379,https://127.0.0.1:2379"}
-    - {name: advertise-client-urls, value: "https://%[1]s:2379"}
-    - {name: initial-advertise-peer-urls, value: "https://%[1]s:2380"}
-`, n.Address, l.registration(n), l.Version, n.Name)
-		if _, err := l.Pipe(ctx, n, strings.NewReader(config), "sh", "-ec", etcdScript); err != nil {
-			return fmt.Errorf("%s: %w", n.Host, err)
+// Carry copies files from one node to another.
+func (l *Lab) Carry(ctx context.Context, from, to Node, files ...string) error {
+	for _, file := range files {
+		text, err := l.Run(ctx, from, "cat", file)
+		if err != nil {
+			return err
 		}
-		for _, file := range etcdClient {
-			if err := l.Carry(ctx, n, l.Nodes[0], pki+file); err != nil {
-				return err
-			}
+		if err := l.put(ctx, to, file, text); err != nil {
+			return err
 		}
-		l.say("%s: etcd", n.Host)
 	}
 	return nil
-}
-
-// Carry copies a file from one node to another.
-func (l *Lab) Carry(ctx context.Context, from, to Node, file string) error {
-	text, err := l.Run(ctx, from, "cat", file)
-	if err != nil {
-		return err
-	}
-	return l.put(ctx, to, file, text)
 }
 
 // put writes a file on a node that only root can read.

@@ -28,12 +28,8 @@ func (l *Lab) bare(n Node) bool { return l.SystemdEtcd && slices.Contains(l.Etcd
 // etcdUnitConfig returns the etcd section of the ClusterConfiguration. There is only one for all
 // masters, so they all name the client pair of the first.
 func (l *Lab) etcdUnitConfig() string {
-	var endpoints []string
-	for _, n := range l.EtcdUnits() {
-		endpoints = append(endpoints, "https://"+n.Address+":2379")
-	}
-	return fmt.Sprintf("etcd: {external: {endpoints: [\"%s\"], caFile: %[2]sca.pem, certFile: %[2]snode-%[3]s.pem, keyFile: %[2]snode-%[3]s-key.pem}}\n",
-		strings.Join(endpoints, `", "`), EtcdDir, l.Nodes[0].Host)
+	return fmt.Sprintf("etcd: {external: {endpoints: %s, caFile: %[2]sca.pem, certFile: %[2]snode-%[3]s.pem, keyFile: %[2]snode-%[3]s-key.pem}}\n",
+		etcdEndpoints(l.EtcdUnits()), EtcdDir, l.Nodes[0].Host)
 }
 
 // systemdEtcd installs and starts these units.

@@ -27,14 +27,15 @@ type members struct {
 // only with a quorum.
 func watchQuorum(t *testing.T) *members {
 	t.Helper()
-	n := lab.Nodes[0]
+	nodes := etcdMembers()
+	n := nodes[0]
 	pair, err := tls.X509KeyPair([]byte(shell(t, n, "cat "+pki+"etcd/healthcheck-client.crt")), []byte(shell(t, n, "cat "+pki+"etcd/healthcheck-client.key")))
 	require.NoError(t, err)
 	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{
 		Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true, // health is asked, not trust
 	}}}
 	ctx, stop := context.WithCancel(context.Background())
-	m := &members{stop: stop, least: len(lab.Nodes)}
+	m := &members{stop: stop, least: len(nodes)}
 	m.done.Go(func() {
 		tick := time.NewTicker(200 * time.Millisecond)
 		defer tick.Stop()
@@ -44,7 +45,7 @@ func watchQuorum(t *testing.T) *members {
 				return
 			case <-tick.C:
 			}
-			good := healthy(client, lab.Nodes)
+			good := healthy(client, nodes)
 			m.samples++
 			m.least = min(m.least, good)
 		}

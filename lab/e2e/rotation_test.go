@@ -139,7 +139,7 @@ func (s stolen) admitted(t *testing.T) (ports []string) {
 		}
 		try(n, "6443", "/metrics", s.frontProxy, " as the front proxy")
 	}
-	for _, n := range map[bool][]cluster.Node{true: lab.Etcd, false: lab.Nodes}[lab.ExternalEtcd] {
+	for _, n := range etcdMembers() {
 		try(n, "2379", "/version", s.etcd, "")
 		try(n, "2380", "/version", s.etcd, "")
 	}
@@ -153,9 +153,10 @@ func (s stolen) admitted(t *testing.T) (ports []string) {
 // a scheduler can be healthy and still not accept them.
 func (s stolen) awaitAdmission(t *testing.T) (ports []string) {
 	t.Helper()
-	// These are the API server (also as the front proxy), the controller manager, the scheduler, two ports of etcd and the kubelet.
-	const triesOnAMaster = 7
-	want := triesOnAMaster*len(lab.Nodes) + len(lab.Workers)
+	// These are the API server (also as the front proxy), the controller manager, the scheduler and the kubelet.
+	const triesOnAMaster = 5
+	const portsOfEtcd = 2
+	want := triesOnAMaster*len(lab.Nodes) + portsOfEtcd*len(etcdMembers()) + len(lab.Workers)
 	eventually(t, func() error {
 		if ports = s.admitted(t); len(ports) != want {
 			return fmt.Errorf("%d of %d ports admit the credentials: %q", len(ports), want, ports)
@@ -179,7 +180,7 @@ func requireRevoked(t *testing.T, old stolen, before []string) {
 
 func manifests(t *testing.T) (all string) {
 	t.Helper()
-	for _, n := range lab.Nodes {
+	for _, n := range slices.Concat(lab.Nodes, lab.Etcd) {
 		all += shell(t, n, "sha256sum /etc/kubernetes/manifests/*; ls -R /etc/kubernetes/pki")
 	}
 	return all
@@ -304,11 +305,14 @@ func rotateAll(t *testing.T) {
 	requireWorks(t)
 }
 
-// TestRotateExternalEtcd has the key of etcd's CA on no master.
+// TestRotateExternalEtcd has the key of etcd's CA on no master, and only on the first of three members.
 func TestRotateExternalEtcd(t *testing.T) {
 	onCALab(t, cluster.Options{Masters: 1, ExternalEtcd: true})
 	rotateAll(t)
-	shell(t, lab.Nodes[0], "test ! -e "+pki+"etcd/ca.key")
+	for _, n := range slices.Concat(lab.Nodes, lab.Etcd[1:]) {
+		shell(t, n, "test ! -e "+pki+"etcd/ca.key")
+	}
+	requireMembersServeDisk(t)
 }
 
 // TestRotationLeavesAWorker backs out of one rotation, and finishes another while the worker is offline.

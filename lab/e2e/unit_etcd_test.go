@@ -68,19 +68,16 @@ func etcdCAEnds(t *testing.T) {
 
 // etcdMemberAway changes nothing while the cluster needs every member that is left.
 func etcdMemberAway(t *testing.T) {
-	if len(lab.EtcdUnits()) < 3 {
-		t.Skip("it needs three members")
-	}
-	before := etcdFiles(t)
-	shell(t, lab.Nodes[2], "systemctl stop etcd")
+	before, last := etcdFiles(t), lab.EtcdUnits()[2]
+	shell(t, last, "systemctl stop etcd")
 	r := play(t, "systemd-etcd", "--set", "force=true")
 	require.Equal(t, 1, r.code)
 	require.Contains(t, r.stderr, "etcd.service is stopped")
-	code, stdout, stderr, _ := call(t, "plan", "systemd-etcd", "-i", lab.Path("inventory.yaml"), "--set", "force=true", "--limit", "!m3")
+	code, stdout, stderr, _ := call(t, "plan", "systemd-etcd", "-i", lab.Path("inventory.yaml"), "--set", "force=true", "--limit", "!"+last.Host)
 	require.NotZero(t, code)
 	require.Contains(t, stdout+stderr, "2 of 3 etcd members are healthy")
 	require.Equal(t, before, etcdFiles(t))
-	shell(t, lab.Nodes[2], "systemctl start etcd")
+	shell(t, last, "systemctl start etcd")
 }
 
 // etcdExpired restores a cluster that was restarted after the certificates had expired.

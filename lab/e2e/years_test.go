@@ -23,6 +23,14 @@ import (
 
 func everyNode() []cluster.Node { return slices.Concat(lab.Nodes, lab.Workers, lab.Etcd) }
 
+// etcdMembers returns the nodes on which etcd runs.
+func etcdMembers() []cluster.Node {
+	if lab.ExternalEtcd {
+		return lab.Etcd
+	}
+	return lab.Nodes
+}
+
 // onCALab is on for these scenarios, and returns the arguments of an extension.
 func onCALab(t *testing.T, opt cluster.Options) []string {
 	t.Helper()
@@ -76,6 +84,7 @@ func requireExtended(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, info, ca)
 	requireServesDisk(t)
+	requireMembersServeDisk(t)
 	requireWorks(t)
 }
 
@@ -162,12 +171,7 @@ func TestExtendCAExpired(t *testing.T) {
 		t.Run(shape.name, func(t *testing.T) {
 			extend := onCALab(t, shape.Options)
 			require.NoError(t, lab.Expire(t.Context(), -time.Minute, slices.Concat(lab.Nodes, lab.Workers)...))
-			require.NoError(t, lab.ExpireEtcd(t.Context(), -time.Minute, lab.Etcd...))
-			for _, etcd := range lab.Etcd {
-				for _, suffix := range []string{".crt", ".key"} {
-					require.NoError(t, lab.Carry(t.Context(), etcd, lab.Nodes[0], pki+"apiserver-etcd-client"+suffix))
-				}
-			}
+			require.NoError(t, lab.ExpireEtcd(t.Context(), -time.Minute))
 			endCAs(t, time.Now().Add(-time.Minute))
 			figures(t, "extend-ca %.1f s", succeeds(t, extend...).took.Seconds())
 			requireExtended(t)

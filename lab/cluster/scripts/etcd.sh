@@ -1,7 +1,9 @@
 #!/bin/sh -e
-# Sets up an etcd with one member as in kubeadm's documentation: the kubelet runs it as a
-# static pod without a cluster. kubeadm's configuration is read from standard input.
-cat >/etc/kubernetes/etcd.yaml
+# Starts a member of etcd as in kubeadm's documentation: the kubelet runs it as a static pod without
+# a cluster. Its certificates are there already. kubeadm's configuration is read from standard input.
+. ./in-node.sh
+cat >/root/kubeadmcfg.yaml
+chmod 644 /etc/kubernetes/pki/etcd/ca.crt
 mkdir -p /etc/systemd/system/kubelet.service.d
 cat >/etc/systemd/system/kubelet.service.d/kubelet.conf <<'E'
 apiVersion: kubelet.config.k8s.io/v1beta1
@@ -17,14 +19,10 @@ staticPodPath: /etc/kubernetes/manifests
 E
 cat >/etc/systemd/system/kubelet.service.d/20-etcd-service-manager.conf <<'E'
 [Service]
-Environment=
-EnvironmentFile=
 ExecStart=
 ExecStart=/usr/bin/kubelet --config=/etc/systemd/system/kubelet.service.d/kubelet.conf
+Restart=always
 E
-for phase in "certs etcd-ca" "certs etcd-server" "certs etcd-peer" "certs etcd-healthcheck-client" "certs apiserver-etcd-client" "etcd local"; do
-	# shellcheck disable=SC2086 # two words
-	kubeadm init phase $phase --config /etc/kubernetes/etcd.yaml
-done
+kubeadm init phase etcd local --config /root/kubeadmcfg.yaml
 systemctl daemon-reload
 systemctl restart kubelet
