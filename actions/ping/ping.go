@@ -32,6 +32,9 @@ type Result struct {
 	Ahead   float64 `json:"clock_ahead,omitempty" doc:"the host's clock minus the controller's, in seconds"`
 
 	Unlocked string `json:"unlocked,omitempty" doc:"why a control-plane node cannot lock the cluster right now, which a timer needs"`
+
+	Address      string   `json:"-"` // the address that the host's API server advertises
+	ExternalEtcd []string `json:"-"` // the URLs at which it uses an external etcd
 }
 
 // Check is one thing that a run needs of a host.
@@ -205,6 +208,11 @@ func (h *Result) describe(layout kube.Layout) {
 	}
 	if v, err := layout.Version(); err == nil {
 		h.Cluster = v.String()
+	}
+	api, _ := layout.Pods.Component(kube.APIServer)
+	h.Address = api.Args.Value("advertise-address")
+	if layout.Etcd.External {
+		h.ExternalEtcd = layout.Etcd.Endpoints
 	}
 }
 

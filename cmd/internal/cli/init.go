@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -38,7 +37,8 @@ never overwrites them. Their schemas, for your editor, are in .certbook. Then it
 checks every node, like 'certbook ping'.
 
 The nodes come from a running cluster, through kubectl, or from an Ansible,
-KubeKey or KubeOne inventory. If the API server is down, name them with -i.`,
+KubeKey or KubeOne inventory. If the API server is down, name them with -i.
+The hosts of an inventory's group etcd are kept, but not checked.`,
 		Example: `  certbook init --kubeconfig admin.conf --user ops
   certbook init -i inventory/prod/hosts.yaml
   certbook init -i ops@10.0.0.1,ops@10.0.0.2,ops@10.0.0.3`,
@@ -49,7 +49,7 @@ KubeKey or KubeOne inventory. If the API server is down, name them with -i.`,
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "find the control-plane nodes with this kubeconfig `file` (default "+adminConf+" if it is readable, otherwise kubectl's)")
 	f.VarP(inventories{&o.docs.Documents}, "inventory", "i", "take the control-plane nodes from this inventory `file` or comma-separated list of hosts")
 	f.VarP(hostList{&o.docs.Limit}, "limit", "l", "take only these `hosts` or groups of the inventory: NAME[,NAME...], or !NAME to exclude one")
-	f.Lookup("limit").DefValue = "masters"
+	f.Lookup("limit").DefValue = "masters,etcd"
 	o.docs.roleFlags(f)
 	f.StringVar(&o.user, "user", "", "login `name` for all nodes")
 	f.StringVar(&o.dir, "dir", ".", "`directory` for the new files")
@@ -91,7 +91,11 @@ func (o *first) run(ctx context.Context, std streams) error {
 		return err
 	}
 	masters, _ := inv.Members("masters")
-	wrote := fmt.Sprintf("Wrote %s with %s from %s, and the overlay %s.", hosts, display.Count(len(masters), "master"), display.Line(source), site)
+	content := display.Count(len(masters), "master")
+	if others := etcdBesideMasters(inv); len(others) > 0 {
+		content += " and " + display.Count(len(others), "etcd host")
+	}
+	wrote := fmt.Sprintf("Wrote %s with %s from %s, and the overlay %s.", hosts, content, display.Line(source), site)
 	o.docs.Limit, o.docs.HostChoice = "", engine.HostChoice{}
 	if o.docs.Inventory == "" && starter.OnlyThisMachine(inv) {
 		wrote = fmt.Sprintf("This machine is the only master, so it needs no inventory. Wrote the overlay %s.", site)
@@ -105,13 +109,17 @@ func (o *first) run(ctx context.Context, std streams) error {
 		return err
 	}
 	fmt.Fprintf(std.out, "%s\n\n", display.Wrap(wrote, std.style(std.out, false).Width, 0))
-	return pingHosts(ctx, std, o.docs, o.conn, "text")
+	list, err := pingHosts(ctx, std, o.docs, o.conn, "text")
+	if err != nil {
+		return err
+	}
+	reportEtcdWithoutHost(std, inv, list)
+	return reportPings(std, o.docs, list, "text")
 }
 
-// masters returns an inventory of the masters, and where it is from.
+// masters returns an inventory of the masters and of the known hosts of etcd, and where it is from.
 func (o *first) masters(ctx context.Context, std streams) (inv *schema.Inventory, source string, err error) {
 	if o.docs.Inventory != "" {
-		o.docs.Limit = cmp.Or(o.docs.Limit, "masters")
 		inv, err := o.docs.readSelected(std, true)
 		return inv, strings.Join(o.docs.Inventories(), " and "), err
 	}

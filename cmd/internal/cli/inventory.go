@@ -79,6 +79,9 @@ func (o *documents) readSelected(std streams, forInit bool) (*schema.Inventory, 
 	}
 	var diagnostics schema.Diagnostics
 	names := inv.Select(o.Selection(), &diagnostics)
+	if forInit && o.Limit == "" {
+		names = mastersAndEtcd(std, inv, &diagnostics)
+	}
 	if unsupported := unsupportedHosts(inv, names); o.Limit == "" && len(unsupported) < len(names) {
 		reportUnsupported(std, inv, unsupported)
 		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(unsupported, name) })

@@ -35,7 +35,13 @@ host. The exit code is 1 if a host is not ready.`,
   certbook ping -i ops@m1,ops@m2,ops@m3 --accept-new
   certbook ping -i inventory.yaml --limit all`,
 		Args: onlyFlags,
-		RunE: func(cmd *cobra.Command, _ []string) error { return pingHosts(cmd.Context(), std, docs, conn, output) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			list, err := pingHosts(cmd.Context(), std, docs, conn, output)
+			if err != nil {
+				return err
+			}
+			return reportPings(std, docs, list, output)
+		},
 	}
 	docs.hostFlags(cmd.Flags())
 	conn.flags(cmd.Flags())
@@ -48,16 +54,16 @@ type pingDocument struct {
 	Hosts      []ping.Result `json:"hosts" doc:"what was found on each host"`
 }
 
-func pingHosts(ctx context.Context, std streams, docs documents, conn connection, output string) error {
+func pingHosts(ctx context.Context, std streams, docs documents, conn connection, output string) ([]ping.Result, error) {
 	if err := checkOutput(output, textFormats); err != nil {
-		return err
+		return nil, err
 	}
 	if docs.Limit == "" {
 		docs.Limit = "masters"
 	}
 	cluster, names, err := docs.hosts(ctx, std, conn)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	ctx, done := untilSignal(ctx)
 	defer done()
@@ -66,16 +72,20 @@ func pingHosts(ctx context.Context, std streams, docs documents, conn connection
 	}
 	list := pingEach(ctx, cluster, names)
 	if ctx.Err() != nil {
-		return &exitError{code: 130, text: display.Message("interrupted")}
+		return nil, &exitError{code: 130, text: display.Message("interrupted")}
 	}
+	return list, nil
+}
+
+// reportPings prints the results, and returns an error if a host is not ready.
+func reportPings(std streams, docs documents, list []ping.Result, output string) error {
 	if output == "json" {
-		err = printJSON(std, pingDocument{apiVersion, list})
+		if err := printJSON(std, pingDocument{apiVersion, list}); err != nil {
+			return err
+		}
 	} else {
 		style := std.style(std.out, false)
 		ping.Text(std.out, withCompleteCommands(list, style), style.Width, style.Language)
-	}
-	if err != nil {
-		return err
 	}
 	if slices.ContainsFunc(list, func(h ping.Result) bool { return !h.Ready }) {
 		return &exitError{code: 1}
