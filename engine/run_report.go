@@ -74,6 +74,8 @@ type HostReport struct {
 	FailedUndo  []string // Their undo has failed, or 'certbook rollback' could not undo them.
 
 	UncheckedWorkers map[string]string // why workers of the inventory could not be checked, by name; on one master only
+
+	UncheckedEtcdHosts map[string]string // the same for the hosts of the group etcd, if a check has tried them
 }
 
 // StepReport is how one step ended on one host.

@@ -7,9 +7,10 @@
 #   certbook run  renew         -i inventory.yaml     then renew the masters
 #
 # The inventory needs the etcd hosts in the group etcd and the masters in the group
-# masters. The etcd hosts are renewed first, one at a time. Then each master creates
-# a new key and a request, the first etcd host signs the request with etcd's CA, and
-# the master installs the certificate. No private key leaves its host.
+# masters. The etcd hosts are renewed first, one at a time; a member that has the key
+# of etcd's CA signs for those that lack it. Then each master creates a new key and a
+# request, such a member signs the request, and the master installs the certificate.
+# No private key leaves its host.
 #
 # A second run changes nothing.
 version: 1
@@ -49,7 +50,7 @@ plays:
       # clocks and matching keys. Warns of anything else that renews certificates.
       - id: preflight
         action: preflight
-        with: {copies: "${steps.expiry.due > 0}"}
+        with: {copies: "${steps.expiry.due > 0}", for_etcd: true}
 
       - id: this_master
         action: find-work
@@ -72,11 +73,11 @@ plays:
       # trust. The masters have different CAs than the etcd hosts.
       - id: etcd_hosts
         action: compare-masters
-        with: {group: etcd, cas: '${gather_by_host("expiry.cas")}'}
+        with: {group: etcd, cas: '${gather_by_host("expiry.cas")}', healthy: '${gather_by_host("preflight.healthy")}'}
 
       - id: master_hosts
         action: compare-masters
-        with: {group: masters, cas: '${gather_by_host("expiry.cas")}'}
+        with: {group: masters, cas: '${gather_by_host("expiry.cas")}', healthy: '${gather_by_host("preflight.healthy")}'}
 
       - id: same_cas
         action: assert
@@ -95,16 +96,71 @@ plays:
           node: ${steps.preflight.node}
           kubeadm: ${steps.preflight.kubeadm}
           down: ${steps.expiry.control_plane_expired > 0}
+          emergency: ${steps.master_hosts.out_of_service && sum(gather("expiry.control_plane_expired")) > 0}
+
+  # If expired members have cost etcd its quorum, a single renewed one cannot become
+  # healthy. So all of them get their files first. Nothing is rolled back here,
+  # because the old files do not work.
+  - name: expired
+    hosts: etcd
+    serial: 1
+    on_failure: stop
+    steps:
+      - place: before_host
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+          down: true
+
+      - id: backup_expired
+        action: backup-dir
+        when: steps.etcd_hosts.out_of_service && steps.expiry.etcd_down && count(values(hosts), "etcd" in .groups) > 1
+        with:
+          src: /etc/kubernetes
+          leave_out: [tmp, "**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]
+          dest: ${vars.backup_root}
+          keep: ${vars.keep_backups}
+          keep_for: ${vars.keep_for}
+
+      - id: renew_expired
+        action: renew-certs
+        when: steps.etcd_hosts.out_of_service && steps.expiry.etcd_down && count(values(hosts), "etcd" in .groups) > 1
+        with: {before: "${vars.renew_before}", missing: generate}
+        timeout: 10m
+
+  - name: revive
+    hosts: etcd
+    serial: all
+    on_failure: stop
+    steps:
+      # A member that runs reloads its pairs. The others start together, because a
+      # single one would find no quorum.
+      - id: revive_etcd
+        action: restart-container
+        when: steps.etcd_hosts.out_of_service && true in gather("expiry.etcd_down") && count(values(hosts), "etcd" in .groups) > 1
+        with: {components: [etcd], method: "${vars.restart}"}
+        timeout: 10m
+
+      - id: revived
+        action: wait-ready
+        when: steps.etcd_hosts.out_of_service && true in gather("expiry.etcd_down") && count(values(hosts), "etcd" in .groups) > 1 && vars.restart != "none"
+        with: {components: [etcd], within: 5m}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   - name: etcd
     hosts: etcd
     serial: 1               # never two members at once: etcd needs its quorum
     on_failure: rollback
     steps:
-      # The other members must be able to run without this one; see renew.
+      # The other members must be able to run without this one; see renew. A member
+      # with an expired certificate would keep the gate closed for those before it.
+      # New files stop no member, and restart_etcd guards the quorum by itself.
       - id: etcd_gate
         action: health-gate
-        when: steps.expiry.api_expired == 0 && vars.restart != "none"
+        when: steps.expiry.api_expired == 0 && true not in gather("expiry.etcd_down") && vars.restart != "none"
         retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
 
       - id: etcd_healthy
@@ -120,7 +176,7 @@ plays:
 
       - id: backup_etcd
         action: backup-dir
-        when: steps.this_master.needs_renewal
+        when: steps.this_master.needs_renewal && (steps?.renew_expired?.skipped ?? true)
         with:
           src: /etc/kubernetes
           # kubeadm's own backups of etcd (one per upgrade), and keys that are
@@ -132,7 +188,7 @@ plays:
 
       - id: renew_etcd
         action: renew-certs
-        when: steps.this_master.needs_renewal
+        when: steps.this_master.needs_renewal && (steps?.renew_expired?.skipped ?? true)
         with: {before: "${vars.renew_before}", missing: generate}
         timeout: 10m
 
@@ -158,6 +214,23 @@ plays:
     finally:
       - place: always_after_host
 
+  # An API server that is down only because of the members must be back before
+  # another one can be spared. Restarting the kubelet ends its backoff.
+  - name: revive api
+    hosts: masters
+    serial: all
+    on_failure: stop
+    steps:
+      - id: revive_api
+        action: restart-service
+        when: not steps.preflight.healthy && steps.expiry.control_plane_expired == 0 && true in gather("expiry.etcd_down") && vars.restart != "none"
+        with: {name: kubelet, force: true}
+
+      - id: api_revived
+        action: wait-ready
+        when: not steps.preflight.healthy && steps.expiry.control_plane_expired == 0 && true in gather("expiry.etcd_down") && vars.restart != "none"
+        with: {within: 6m}
+
   - name: requests
     hosts: masters
     serial: all
@@ -170,7 +243,7 @@ plays:
           names: [apiserver-etcd-client]
           before: ${vars.renew_before}
 
-  # The first host signs all requests; the others have nothing left to sign.
+  # The first host with the CA key signs all requests; the others have nothing left to sign.
   - name: sign
     hosts: etcd
     serial: 1
@@ -178,6 +251,7 @@ plays:
     steps:
       - id: sign
         action: sign-certs
+        when: '"etcd-ca" not in steps.preflight.external_cas'
         with:
           from: ${vars.exchange}
           names: [apiserver-etcd-client]
@@ -188,7 +262,8 @@ plays:
     serial: 1
     on_failure: rollback
     steps:
-      - include: steps/gate.yaml
+      # A plan cannot know the cluster's health while members have expired.
+      - {include: steps/gate.yaml, when: 'not (run.dry && true in gather("expiry.etcd_down"))'}
 
       - id: healthy_before
         action: wait-ready

@@ -123,7 +123,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		return engine.Result{}, err
 	}
 	layout, now, before := host.layout, host.clock.Latest(), a.Before.Std()
-	found := a.Others.Adopt(host.examined.Found)
+	found, isEtcdHost := onEtcdHost(p, layout, a.Others.Adopt(host.examined.Found))
 	unmanaged := a.withoutListed(kube.Unmanaged(layout))
 
 	out := a.summarize(layout, slices.Concat(found, host.inMemory), now)
@@ -131,6 +131,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		f.Unused = isAbandoned(layout, f, now)
 		out.Certificates = append(out.Certificates, describeCertificate(f, f.State(now, before), now))
 	}
+	out.EtcdHost = isEtcdHost
 	out.Node = short(layout.Node.Name)
 	out.Dir = layout.RealCertificatesDir()
 	if !layout.Worker { // A worker has only the cluster's CA, and signs nothing.

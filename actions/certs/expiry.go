@@ -45,6 +45,8 @@ type Expiry struct {
 	OtherUses  []node.Use `expr:"other_uses" doc:"how services use the certificates in others" json:"other_uses,omitempty"`
 	OnlyOthers bool       `expr:"only_others" doc:"whether only those were checked" json:"only_others,omitempty"`
 
+	EtcdHost bool `expr:"etcd_host" doc:"whether the host is in the group etcd, and runs only etcd" json:"etcd_host,omitempty"`
+
 	staleCopies []staleCopy // These are the files of StaleCopies with their warnings. Logs do not have them.
 }
 
@@ -74,6 +76,7 @@ type Certificate struct {
 	SANs       []string `expr:"sans" examples:"[['DNS:kubernetes', 'IP:10.96.0.1']]" doc:"SANs, such as DNS:kubernetes and IP:10.96.0.1" json:"sans,omitempty"`
 	UsedBy     []string `expr:"used_by" examples:"[[kube-apiserver]]" doc:"the components that use it" json:"used_by,omitempty"`
 	Listed     bool     `expr:"listed" doc:"whether other_certificates lists it" json:"listed,omitempty"`
+	Address    string   `expr:"address" doc:"host:port, if it was only seen at an endpoint of an external etcd" json:"address,omitempty"`
 
 	verdict *catalog.Verdict // It is what the check has concluded. Logs do not have it, and neither has a certificate that is fine.
 }

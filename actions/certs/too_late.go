@@ -29,5 +29,6 @@ func (c Certificate) failsWithoutRenewal() bool {
 	renewsItself := c.RenewedBy == kube.ByKubelet && !c.External
 	isHarmless := c.RenewedBy == kube.ByRestart && !slices.Contains(c.UsedBy, kube.APIServer)
 	isUnusedAndForeign := c.RenewedBy == kube.ByIssuer && !c.External && len(c.UsedBy) == 0
-	return kube.State(c.State) != kube.Unused && !renewsItself && !isHarmless && !isUnusedAndForeign
+	isOfOtherHost := c.Address != ""
+	return kube.State(c.State) != kube.Unused && !isOfOtherHost && !renewsItself && !isHarmless && !isUnusedAndForeign
 }

@@ -44,6 +44,8 @@ type Proofs struct {
 	Stale   int        `expr:"stale" doc:"processes and ports that still use a certificate replaced on disk" json:"stale"`
 	Refused int        `expr:"refused" doc:"processes whose certificate is no longer accepted" json:"refused"`
 	Cluster trust.View `expr:"cluster" doc:"the rest of the cluster, as seen from this node" json:"cluster,omitzero"`
+
+	Etcd externalEtcd `expr:"etcd" doc:"what the endpoints of an external etcd serve" json:"etcd,omitzero"`
 }
 
 // VerifyCertsSpec describes the action verify-certs.
@@ -75,12 +77,12 @@ kubeconfig, such as kube-vip, this is only a finding. Use it with retries: a
 process may need a second to reload a file.
 
 With kube-apiserver among the components, it also queries the API for nodes that no
-longer report, and checks the certificates that the other control-plane nodes serve.
-It is a finding if the ConfigMap cluster-info would keep nodes from joining. This
-never fails the step; see check-expiry. Without fail, it also reports a kubelet that
-is not running, and a load balancer that does not answer, and tests the permissions
-of admin.conf, some pod tokens on the host, and the API server's connections to
-kubelets and aggregated APIs.
+longer report, and checks the certificates that the other control-plane nodes and an
+external etcd serve. It is a finding if the ConfigMap cluster-info would keep nodes
+from joining. This never fails the step; see check-expiry. Without fail, it also
+reports a kubelet that is not running, and a load balancer that does not answer, and
+tests the permissions of admin.conf, some pod tokens on the host, and the API
+server's connections to kubelets and aggregated APIs.
 
 Without fail, or after a renewal, it warns of admission webhooks whose certificate
 is refused or expires soon. With fail, it searches the Secrets for copies once
@@ -223,6 +225,7 @@ func (a *VerifyCerts) gatherProofs(ctx context.Context, p engine.Probe, layout k
 		}
 	}
 	var ports, processes []node.Use
+	var silentEtcd []trust.Untried
 	requests := []func() error{
 		func() error { ports = portUses(ctx, p, layout, manifests, now); return nil },
 		func() (err error) { // A check has done this once already, in askAhead.
@@ -236,8 +239,10 @@ func (a *VerifyCerts) gatherProofs(ctx context.Context, p engine.Probe, layout k
 	}
 	if slices.Contains(a.Components, kube.APIServer) && !a.onlyHost {
 		requests = append(requests, func() error { proofs.Cluster = clusterview.Look(ctx, p, layout, now); return nil })
+		requests = append(requests, func() error { proofs.Etcd, silentEtcd = lookAtEtcd(ctx, p, layout, now); return nil })
 	}
 	processErr = node.Parallel(requests...)
+	proofs.Cluster.Untried = slices.Concat(proofs.Cluster.Untried, silentEtcd)
 	proofs.Uses = append(ports, processes...)
 	for _, use := range proofs.Uses {
 		switch kube.Usage(use.State) {

@@ -33,6 +33,7 @@ type InstallCerts struct {
 	signed    map[string]csr.Answer // the new certificate of each, as judge accepted it
 	requests  []issue.Request       // their replacements
 	findings  []engine.Finding      // for those that are not signed yet, and for copies that Apply has left
+	awaited   string                // the file on the controller for a certificate that is not signed yet
 	files     issue.Files
 	applied   bool
 	workspace engine.Workspace
@@ -98,7 +99,7 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	}
 	a.targets = targets
 	if err := a.judge(ctx, p); err != nil {
-		return engine.Result{}, err
+		return engine.Result{Controller: a.awaited}, err // A plan knows whether an earlier step would write that file.
 	}
 	now, err := p.Now(ctx)
 	if err != nil {
@@ -188,6 +189,7 @@ func (a *InstallCerts) judge(ctx context.Context, p engine.Probe) error {
 			continue
 		case len(signed) == 0:
 			absent = append(absent, t.Name+".crt")
+			a.awaited = controller.Abs(controller.Exchange(a.From).File(t.Name, ".crt"))
 			continue
 		}
 		file, _ := layout.File(t.Path)

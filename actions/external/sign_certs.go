@@ -191,7 +191,7 @@ func (a *SignCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	res := engine.Result{Findings: q.refused}
 	out := Signatures{}
 	for _, w := range q.todo {
-		res.Changes = append(res.Changes, engine.Change{Subject: w.String(), From: "requested", To: "signed"})
+		res.Changes = append(res.Changes, engine.Change{Subject: w.String(), From: "requested", To: "signed", Controller: controller.Abs(w.dir.File(w.name, ".crt"))})
 	}
 	for _, w := range q.done {
 		out.Signed = append(out.Signed, w.String())

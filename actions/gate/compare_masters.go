@@ -21,6 +21,7 @@ type compareMasters struct {
 	APIExpired   map[string]int      `yaml:"api_expired" examples:"[{m1: 4}]" doc:"the output of check-expiry with this name, for each host"`
 	PlaneExpired map[string]int      `yaml:"control_plane_expired" examples:"[{m1: 6}]" doc:"the output of check-expiry with this name, for each host"`
 	Held         map[string]bool     `yaml:"held" examples:"[{m1: true}]" doc:"the output of lock-cluster with this name, for each host"`
+	Healthy      map[string]bool     `yaml:"healthy" examples:"[{m1: true}]" doc:"the output of preflight with this name, for each host"`
 	Work         map[string]pki.Work `yaml:"work" examples:"[{m1: {due: true}}]" doc:"the summary output of find-work, by host"`
 
 	Group  string              `yaml:"group" examples:"[etcd]" doc:"compare only the hosts in this group; by default the masters group and all checked hosts"`
@@ -52,6 +53,8 @@ type comparison struct {
 	Due        bool     `expr:"need_certificates" doc:"whether any control-plane node gets new certificates" json:"need_certificates"`
 	CannotWait bool     `expr:"cannot_wait" doc:"whether any control-plane node cannot wait for certificates that are signed elsewhere" json:"cannot_wait"`
 	Expired    []string `expr:"expired" doc:"the control-plane nodes with an expired certificate that the control plane needs" json:"expired"`
+
+	OutOfService bool `expr:"out_of_service" doc:"with healthy: whether more than half of the hosts were checked, and none of those is healthy" json:"out_of_service,omitempty"`
 
 	AddSANs    []string `expr:"common_add_sans" examples:"[[api.example]]" doc:"the SANs that are added on all checked control-plane nodes" json:"common_add_sans,omitempty"`
 	RemoveSANs []string `expr:"common_remove_sans" examples:"[[old.example]]" doc:"the SANs that are removed from all of them" json:"common_remove_sans,omitempty"`
@@ -103,7 +106,23 @@ func (a *compareMasters) Check(context.Context, engine.Probe) (engine.Result, er
 	}
 	out.Down = plane.IsDown()
 	out.Quorum = plane.HasQuorum()
+	out.OutOfService = a.areOutOfService()
 	return engine.Result{Outputs: out}, nil
+}
+
+// areOutOfService reports whether most hosts are known to be unhealthy, and none is known to be healthy.
+func (a *compareMasters) areOutOfService() bool {
+	unhealthy := 0
+	for _, m := range a.Masters {
+		isHealthy, isKnown := a.Healthy[m.Name]
+		if isHealthy {
+			return false
+		}
+		if isKnown {
+			unhealthy++
+		}
+	}
+	return 2*unhealthy > len(a.Masters)
 }
 
 // masters returns what the arguments say about each host that is compared.

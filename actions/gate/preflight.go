@@ -46,6 +46,7 @@ type Preflight struct {
 	Signer       string          `yaml:"signer" enum:"kubeadm|certbook" doc:"as for renew-certs; certbook needs no kubeadm"`
 	AddSANs      []string        `yaml:"add_sans" examples:"[[api.example]]" doc:"as for renew-certs; these are not reported as missing"`
 	ReportOnly   bool            `yaml:"report_only" doc:"report problems that block the control plane or a renewal as findings, instead of failing"`
+	ForEtcd      bool            `yaml:"for_etcd" doc:"for a renewal of an external etcd: warn of members that the group etcd lacks, and set the output healthy"`
 
 	now func() time.Time
 
@@ -65,6 +66,7 @@ type Readiness struct {
 	ClockSkew    float64  `expr:"clock_skew" doc:"the host's clock minus the controller's, in seconds" json:"clock_skew"`
 	HalfRenewed  []string `expr:"half_renewed" doc:"certificates that do not match their private key, as after an interrupted renewal; renew-certs renews them" json:"half_renewed"`
 	EmbeddedConf bool     `expr:"kubelet_embedded" doc:"whether kubelet.conf embeds its client certificate" json:"kubelet_embedded"`
+	Healthy      bool     `expr:"healthy" doc:"with for_etcd: whether the API server is healthy, or the etcd member on a host without one" json:"healthy,omitempty"`
 }
 
 // PreflightSpec describes the action preflight.
@@ -210,6 +212,14 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		out.Runtime = string(r.Kind)
 	} else if !hasOnlyEtcdUnit && !layout.Unused() { // Without static pods, there is no container to restart.
 		res.Warnings = append(res.Warnings, err.Error())
+	}
+	if a.ForEtcd {
+		if inrun.IsEtcdHost(p) && layout.Etcd.Unit.Component != "" {
+			problem(display.Errorf("kubeadm has not set up etcd on this host; for the etcd of Kubespray or KubeKey, use the playbook systemd-etcd, " +
+				"and for any other, the variable other_certificates"))
+		}
+		out.Healthy = isServing(ctx, p, layout)
+		res.Warnings = append(res.Warnings, warnOfMissingMembers(ctx, p, layout)...)
 	}
 	res.Outputs = out
 	return res, joinProblems(problems)

@@ -215,7 +215,7 @@ func (a *findWork) findCertificates(ctx context.Context, p engine.Probe, layout 
 		if t.damage != "" && len(t.Consumers) > 0 {
 			out.Damaged = true
 		}
-		if len(external) > 0 && t.cannotWaitFor(external, now) {
+		if len(external) > 0 && (t.cannotWaitFor(external, now) || a.leavesEtcdToPerson(layout, external, now)) {
 			out.CannotWait = true
 		}
 	}
@@ -272,6 +272,13 @@ func (a *findWork) dueWithExternalCA(layout kube.Layout, found []kube.Found, now
 		}
 	}
 	return external
+}
+
+// leavesEtcdToPerson reports whether a timer renews the master although its client certificate for an external etcd is due.
+// That needs another playbook, which the timer does not start.
+func (a *findWork) leavesEtcdToPerson(layout kube.Layout, external []kube.Found, now time.Time) bool {
+	isOnlyClient := len(external) == 1 && external[0].Name == catalog.APIToEtcd && layout.Etcd.External
+	return a.operator.Unattended && isOnlyClient && external[0].State(now, 0) == kube.OK
 }
 
 // cannotWaitFor reports whether the target is a problem, or becomes one, while all the other certificates still

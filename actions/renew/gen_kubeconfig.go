@@ -142,6 +142,9 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	if err != nil {
 		return engine.Result{}, err
 	}
+	if a.Name == kubelet && layout.EtcdOnly && !layout.Exists(a.path()) { // This kubelet only runs the pod of etcd.
+		return engine.Result{}, nil
+	}
 	old, err := a.examineExisting(ctx, p, layout)
 	if err != nil {
 		return engine.Result{}, err

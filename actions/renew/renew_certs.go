@@ -43,6 +43,7 @@ type RenewCerts struct {
 	targets        []target             // the certificates to renew
 	skipped        []Outcome            // the certificates that need a renewal, but do not get one
 	remoteSigners  map[string]signer.CA // the CAs that sign on another master, by their names
+	unsigned       map[string]string    // why no other etcd member signs a certificate, by its name
 	hasVersion1CA  bool                 // kubeadm cannot sign with one of the CAs; see isVersion1CA.
 	signedValidity time.Duration        // the validity of what Certbook signs; 0 if kubeadm signs
 	version        kube.Version         // the version of kubeadm, or else that of the cluster
@@ -117,7 +118,8 @@ with --yes it needs --set change_issuer=true. An unattended run never changes an
 issuer.
 
 If the CA key is on another control-plane node only, such a certificate is signed
-there, and so is one that has expired.
+there, and so is one that has expired. A host of the group etcd also gets due ones
+from the member with the key, if that CA has signed them and the host has their keys.
 
 A certificate that is not due keeps its dates when it is repaired or gets different
 SANs, unless force or another validity is set. Certbook signs it with openssl.

@@ -39,7 +39,9 @@ func (a *RenewCerts) selectTargets(ctx context.Context, p engine.Probe, layout k
 	if err := a.checkNames(found); err != nil {
 		return selection{}, refusal.Of(err, kube.ConfigDir+"/manifests")
 	}
-	a.findRemoteSigners(ctx, p, layout, found, now)
+	if err := a.findRemoteSigners(ctx, p, layout, found, now); err != nil {
+		return selection{}, err
+	}
 	a.hasVersion1CA = slices.ContainsFunc(found, func(f kube.Found) bool {
 		return a.selects(f) && !f.External && isVersion1CA(kube.Find(found, f.CA).Leaf())
 	})
@@ -153,6 +155,8 @@ func (a *RenewCerts) decideByVerdict(f kube.Found, state kube.State, v catalog.V
 	// The check reports damage that only a person can mend. It does not keep the other certificates from being renewed.
 	isLeftToPerson := state == kube.OK && (v.Obstacle == catalog.NoSigningKey || v.Obstacle == catalog.Constraint)
 	switch {
+	case a.unsigned[f.Name] != "" && a.External == "fail":
+		return decision{problem: display.Message("%s needs a new certificate, but %s", f.Name, a.unsigned[f.Name])}
 	case state == kube.Missing && !f.Optional:
 		return a.decideOnMissing(f, v)
 	case (v.IsFine() || isLeftToPerson) && !isForced:

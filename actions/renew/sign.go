@@ -42,8 +42,11 @@ func (a *RenewCerts) certbookSigns() bool {
 
 // findRemoteSigners looks for masters that can sign the damaged or expired certificates whose CA has no key on
 // this host. In found, those certificates are then no longer external.
-func (a *RenewCerts) findRemoteSigners(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, now time.Time) {
-	a.remoteSigners = map[string]signer.CA{}
+func (a *RenewCerts) findRemoteSigners(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, now time.Time) error {
+	a.remoteSigners, a.unsigned = map[string]signer.CA{}, map[string]string{}
+	if needsOtherMember(p, layout) {
+		return a.findSigningMember(ctx, p, layout, found, now)
+	}
 	for _, caName := range layout.ExternalCAs {
 		needsSigner := func(f kube.Found) bool {
 			if f.CA != caName || !a.selects(f) {
@@ -66,6 +69,7 @@ func (a *RenewCerts) findRemoteSigners(ctx context.Context, p engine.Probe, layo
 			}
 		}
 	}
+	return nil
 }
 
 // isVersion1CA reports whether a CA, which may be nil, is of X.509 version 1. The components accept such a

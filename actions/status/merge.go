@@ -130,7 +130,7 @@ func isBetween(stored, started, ended time.Time) bool {
 
 // withProcessesOf completes a look at the files of a host with what a deeper one has found.
 func withProcessesOf(old, h overview.HostCheck) overview.HostCheck {
-	h.Expiry, h.Uses, h.Cluster = new(h.Expiry.WithUses(old.Uses)), old.Uses, old.Cluster
+	h.Expiry, h.Uses, h.Cluster = new(h.Expiry.WithUses(old.Uses).WithEndpoints(old.Expiry.Certificates)), old.Uses, old.Cluster
 	namesDamagedFiles := slices.ContainsFunc(h.Findings, isAboutDamagedFile)
 	isJudgedAgain := func(f engine.Finding) bool { return f.OnlyDue || namesDamagedFiles && isAboutDamagedFile(f) }
 	h.Findings = withOlder(h.Findings, slices.DeleteFunc(slices.Clone(old.Findings), isJudgedAgain))

@@ -42,6 +42,7 @@ func renewedOn(h overview.HostCheck) (list []procedure.Certificate) {
 		beginsWithIt := func(ca certs.Certificate) bool { return ca.IsCA && ca.NotBefore == c.NotBefore }
 		found := procedure.Certificate{Name: c.Name, Path: c.Path, NotBefore: notBefore, NotAfter: notAfter}
 		switch {
+		case c.Address != "": // It is on a host of etcd.
 		case !c.IsCA && (c.Renewable || c.External || c.Due):
 			found.BeginsWithCA = slices.ContainsFunc(h.Expiry.Certificates, beginsWithIt)
 			list = append(list, found)

@@ -171,7 +171,7 @@ func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advi
 			lostMasters++
 		case slices.Contains(c.visit.unreachable, h.Host):
 			names = append(names, h.Host)
-		case !isWorker(h):
+		case !isWorker(h) && (h.Expiry == nil || !h.Expiry.EtcdHost):
 			masters++
 		}
 	}

@@ -169,7 +169,7 @@ func (s Stopped) hostsToCleanUp(runs history.Runs, isOfCluster func(*engine.Invo
 
 // repairPlaybooks are those that a repair starts. Whoever has started another one decides whether to finish it.
 var repairPlaybooks = []string{
-	advice.Renew, advice.Recover, advice.Kubelets, advice.Extend, advice.Restore, advice.SystemdEtcd, advice.CheckOnly,
+	advice.Renew, advice.Recover, advice.Kubelets, advice.Extend, advice.Restore, advice.SystemdEtcd, advice.ExternalEtcd, advice.CheckOnly,
 }
 
 func (s Stopped) forDiagnosis(scope advice.Scope) *diagnosis.Stopped {

@@ -68,6 +68,7 @@ func lines(rep *engine.Report, list []*tally, most int, s Style) (all []Line) {
 	for _, h := range rep.Hosts {
 		unchecked = append(unchecked, h.Unchecked...)
 		unchecked = slices.AppendSeq(unchecked, maps.Keys(h.UncheckedWorkers))
+		unchecked = slices.AppendSeq(unchecked, maps.Keys(h.UncheckedEtcdHosts))
 	}
 	if slices.Sort(unchecked); unchecked != nil {
 		all = append(all, Line{s.Say("not checked"), s.Names(slices.Compact(unchecked), mostNames)})

@@ -257,6 +257,12 @@ docs/development/failures.md:
   - case: etcd is external, or a systemd unit.
     tests: [actions/kube TestExternalEtcd, actions/kube TestEtcdUnit]
     sources: [s12, s39]
+  - case: An external etcd has expired, and the API server lives on its old connections.
+    tests: [cmd/acceptance/renewal TestRenewalSparesAnAPIServerWhoseEtcdHasExpired]
+    sources: []
+  - case: Only one member of an external etcd has the CA key.
+    tests: [cmd/acceptance/renewal TestMemberWithTheCAKeySignsForTheOthers]
+    sources: []
   - case: etcd is older than 3.4, as with kubeadm 1.15 and 1.16.
     tests: [actions/kube TestOldEtcdctl]
     sources: [s76]

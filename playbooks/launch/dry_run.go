@@ -12,6 +12,7 @@ import (
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema"
 	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 // Plan finds out what a run would change, and writes a log. If the log cannot be written, as on a
@@ -81,6 +82,9 @@ func (j *Job) Check(ctx context.Context, warn string, ctl Control) (*Result, err
 	if err != nil {
 		return nil, err
 	}
+	if j.isCheck() && len(r.Report.Order) == 0 && r.Outcome != Interrupted {
+		return nil, usageError{display.Errorf("--limit %s selects no master, worker or etcd host, so nothing was checked", j.cluster.opt.Limit)}
+	}
 	if j.endsRollout(r) {
 		r = j.concludeLook(ctx, r, ctl)
 	} else if j.bringsProcedureOfRollout() { // The rollout may halt before it gets to this cluster.
@@ -120,6 +124,9 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 	rep := j.runner(ctx, plan, m, ctl, log).Run(j.withFailedStarts(ctx), plan, origin)
 	if ctl.Workers {
 		j.addWorkers(ctx, rep, m, ctl.Stop)
+	}
+	if (ctl.Workers || j.isCheck()) && !m.addsHosts {
+		j.addEtcdHosts(ctx, rep, m, ctl.Stop)
 	}
 	if !m.addsHosts {
 		j.cluster.seen.Store(rep)

@@ -15,11 +15,11 @@ import (
 // defaultRequestDir is the default of the variable exchange. It is in the current directory, where a person finds it.
 const defaultRequestDir = "certbook-requests"
 
-// loadStep loads the run of a step. The requests of workers, which a master signs in the same run, are kept in the run
+// loadStep loads the run of a step. The requests that another host signs in the same run are kept in the run
 // directory, unless the user has chosen a place for requests or has to have some signed.
 func (r *repair) loadStep(ctx context.Context, run advice.Advice, o Options) (*Job, error) {
 	job, err := r.site.loadAdvised(ctx, run, o)
-	if err != nil || !run.Runs(advice.Kubelets, advice.Extend) || r.personHandlesRequests() {
+	if err != nil || !run.Runs(advice.Kubelets, advice.Extend, advice.ExternalEtcd) || r.personHandlesRequests() {
 		return job, err
 	}
 	plan, err := job.Compile()

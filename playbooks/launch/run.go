@@ -160,6 +160,7 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 	runner.Notify = func(ctx context.Context, rep *engine.Report) []engine.Event {
 		if ctl.Workers || j.isCheck() {
 			j.addWorkers(ctx, rep, m, ctl.Stop)
+			j.addEtcdHosts(ctx, rep, m, ctl.Stop)
 		}
 		j.cluster.seen.Store(rep)
 		j.adviser().WarnOfWorkers(rep, j.Workers())

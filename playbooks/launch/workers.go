@@ -3,42 +3,77 @@ package launch
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema/display"
 )
 
 // Among hundreds of workers one is always down, and many sites allow no login on them. So they are not hosts of the
-// run, which would fail without them. They are checked afterwards, and added to its report.
+// run, which would fail without them. They are checked afterwards, and added to its report. The same holds for the hosts
+// of an external etcd.
 
 // Workers returns the workers of the inventory that are no masters.
 func (j *Job) Workers() []string { return j.docs.Workers() }
 
-// addWorkers checks those workers of the inventory that a report lacks, and adds them to it. A worker that cannot be
-// checked is only named.
+// addWorkers checks those workers of the inventory that a report lacks, and adds them to it.
 func (j *Job) addWorkers(ctx context.Context, rep *engine.Report, m mode, stop <-chan struct{}) {
-	master, dueWithin := firstChecked(rep)
-	workers := slices.DeleteFunc(j.docs.SelectedWorkers(), func(name string) bool { return rep.Hosts[name] != nil })
-	if master == "" || len(workers) == 0 || rep.Outcome == engine.OutcomeInterrupted {
-		return
+	master, _ := firstChecked(rep)
+	if unchecked := j.addHosts(certs.WithMasters(ctx, rep), rep, j.docs.SelectedWorkers(), workerProblem, m, stop); unchecked != nil {
+		rep.Hosts[master].UncheckedWorkers = unchecked
 	}
-	checked, err := j.checkHosts(certs.WithMasters(ctx, rep), workers, dueWithin, m, stop)
-	unchecked := map[string]string{}
-	for _, name := range workers {
-		if problem := cmp.Or(err, workerProblem(checked, name)); problem != nil {
+}
+
+// addEtcdHosts does the same for the hosts of the group etcd, if something of etcd is due or --limit names them.
+func (j *Job) addEtcdHosts(ctx context.Context, rep *engine.Report, m mode, stop <-chan struct{}) {
+	master, _ := firstChecked(rep)
+	hosts, areNamed := j.documents(m).SelectedEtcdHosts()
+	certs.IncludeEtcdHosts(rep, areNamed, func() {
+		if unchecked := j.addHosts(ctx, rep, hosts, etcdHostProblem, m, stop); unchecked != nil {
+			rep.Hosts[master].UncheckedEtcdHosts = unchecked
+		}
+	})
+}
+
+// addHosts checks those of some hosts that a report lacks, and adds them to it. It returns why each of the others could
+// not be checked, or nil. If --limit has left no master, these hosts are all that was asked for, so their errors count.
+func (j *Job) addHosts(
+	ctx context.Context, rep *engine.Report, hosts []string, problemOf func(*engine.Report, string) error, m mode, stop <-chan struct{},
+) (unchecked map[string]string) {
+	master, dueWithin := firstChecked(rep)
+	hosts = slices.DeleteFunc(hosts, func(name string) bool { return rep.Hosts[name] != nil })
+	hasNoMaster := j.isCheck() && !slices.ContainsFunc(rep.Order, j.docs.IsMaster)
+	if master == "" && !hasNoMaster || len(hosts) == 0 || rep.Outcome == engine.OutcomeInterrupted {
+		return nil
+	}
+	checked, err := j.checkHosts(ctx, hosts, dueWithin, m, stop)
+	for _, name := range hosts {
+		problem := cmp.Or(err, problemOf(checked, name))
+		switch {
+		case problem == nil:
+			rep.Hosts[name], rep.Steps[name] = checked.Hosts[name], checked.Steps[name]
+		case hasNoMaster:
+			rep.Hosts[name] = &engine.HostReport{Outcome: engine.OutcomeUnchanged, Err: problem, Unreachable: isUnreachable(checked, name)}
+			rep.Outcome, rep.Err = engine.OutcomeUnchanged, errors.Join(rep.Err, problem)
+		default:
+			if unchecked == nil {
+				unchecked = map[string]string{}
+			}
 			unchecked[name] = display.Line(problem.Error())
 			continue
 		}
 		rep.Order = append(slices.Clip(rep.Order), name)
-		rep.Hosts[name] = checked.Hosts[name]
-		rep.Steps[name] = checked.Steps[name]
 	}
-	if len(unchecked) > 0 {
-		rep.Hosts[master].UncheckedWorkers = unchecked
-	}
+	return unchecked
+}
+
+func isUnreachable(rep *engine.Report, name string) bool {
+	return rep != nil && rep.Hosts[name] != nil && rep.Hosts[name].Unreachable
 }
 
 // firstChecked returns the first host whose certificates a run has checked, and within which time they counted as due.
@@ -51,6 +86,19 @@ func firstChecked(rep *engine.Report) (host, dueWithin string) {
 		}
 	}
 	return "", ""
+}
+
+// etcdHostProblem is workerProblem for the hosts of the group etcd. Certbook does not know every way in which etcd is run.
+func etcdHostProblem(rep *engine.Report, name string) error {
+	if err := workerProblem(rep, name); err != nil {
+		return err
+	}
+	found := overview.New(rep, time.Now())
+	found.Hosts = slices.DeleteFunc(found.Hosts, func(h overview.HostCheck) bool { return h.Host != name })
+	if found.NoMaster() {
+		return display.Errorf("it has neither the files of kubeadm nor an etcd.service with certificates")
+	}
+	return nil
 }
 
 // workerProblem returns why the check of the workers has no result for one of them, or nil.

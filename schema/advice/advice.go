@@ -40,6 +40,8 @@ const (
 	RotateSAKey = "rotate-sa-key"
 	SystemdEtcd = "systemd-etcd"
 	CheckOnly   = "check"
+
+	ExternalEtcd = "external-etcd"
 )
 
 // Advice is one thing to do: something that only a person can do, a command of certbook, or the first and then

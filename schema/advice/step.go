@@ -81,7 +81,7 @@ func (s Step) Purpose() string {
 		return display.Message("finish the rotation by dropping the old key, which cannot be undone")
 	case a.Runs(RotateCA, RotateSAKey):
 		return display.Message("go on with the rotation")
-	case a.Runs(SystemdEtcd):
+	case a.Runs(SystemdEtcd, ExternalEtcd):
 		return display.Message("renew the certificates of etcd")
 	case len(s.Hosts) > 0:
 		return display.Message("run this in a root shell")

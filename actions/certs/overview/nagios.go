@@ -53,7 +53,7 @@ func nagiosText(code int, text string) string {
 func (o Overview) performance(warn time.Duration) (list []string) {
 	var first time.Time
 	for _, r := range o.Rows("ends") {
-		if end := parse(r.NotAfter); r.State != string(kube.Unused) && !end.IsZero() {
+		if end := parse(r.NotAfter); r.State != string(kube.Unused) && !r.MayRotate() && !end.IsZero() {
 			first = end
 			break
 		}

@@ -118,6 +118,14 @@ func (o Overview) uncheckedWorkers() (names []string) {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
+// uncheckedEtcdHosts returns the hosts of the group etcd that the check has tried in vain.
+func (o Overview) uncheckedEtcdHosts() (names []string) {
+	for _, h := range o.Hosts {
+		names = slices.AppendSeq(names, maps.Keys(h.UncheckedEtcdHosts))
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
 // untried returns the kinds of connections that could not be tried, in the language of the overview.
 func (o Overview) untried() (kinds []string) {
 	for _, h := range o.Hosts {
@@ -154,6 +162,9 @@ func (o Overview) remarks(all bool) []note {
 			if all {
 				list = append(list, engine.Finding{What: display.Message("the worker %s was not checked: %s", name, h.UncheckedWorkers[name])})
 			}
+		}
+		for _, name := range slices.Sorted(maps.Keys(h.UncheckedEtcdHosts)) { // Something of etcd is due, so the reason matters.
+			list = append(list, engine.Finding{What: display.Message("the etcd host %s was not checked: %s", name, h.UncheckedEtcdHosts[name])})
 		}
 		for _, u := range h.Cluster.Untried {
 			if all {

@@ -57,6 +57,8 @@ type HostCheck struct {
 
 	UncheckedWorkers map[string]string `json:"unchecked_workers,omitempty" examples:"[{w1: connection refused}]" doc:"why workers of the inventory could not be checked, by name; on one control-plane node only"`
 
+	UncheckedEtcdHosts map[string]string `json:"unchecked_etcd_hosts,omitempty" examples:"[{e1: connection refused}]" doc:"the same for the hosts of the group etcd, if the check has tried them"`
+
 	Unreachable bool       `json:"unreachable,omitempty" doc:"whether it is a control-plane node that could not be reached"`
 	Cluster     trust.View `json:"cluster,omitzero" doc:"the rest of the cluster, as seen from this node"`
 }
@@ -112,7 +114,8 @@ func isProofStep(step *engine.StepReport) bool {
 }
 
 func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport) HostCheck {
-	c := HostCheck{Host: name, Findings: h.Findings, Unchecked: h.Unchecked, UncheckedWorkers: h.UncheckedWorkers}
+	c := HostCheck{Host: name, Findings: h.Findings, Unchecked: h.Unchecked, UncheckedWorkers: h.UncheckedWorkers, UncheckedEtcdHosts: h.UncheckedEtcdHosts}
+	var atEndpoints []certs.Certificate
 	if h.Err != nil {
 		c.Error = display.Line(h.Err.Error())
 	}
@@ -124,12 +127,12 @@ func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport)
 		case certs.Expiry:
 			c.Expiry, c.Warnings = &out, step.Warnings
 		case certs.Proofs:
-			c.Uses, c.Cluster = out.Uses, out.Cluster
+			c.Uses, c.Cluster, atEndpoints = out.Uses, out.Cluster, out.Etcd.Certificates
 		}
 	}
 	if c.Expiry != nil {
 		c.Uses = slices.Concat(c.Uses, c.Expiry.OtherUses)
-		used := c.Expiry.WithUses(c.Uses)
+		used := c.Expiry.WithUses(c.Uses).WithEndpoints(atEndpoints)
 		used.OtherUses = nil
 		c.Expiry = &used
 	}
@@ -192,7 +195,7 @@ func (o Overview) counts() map[string]int {
 	return counts
 }
 
-// needsSystemdEtcd reports whether the host has certificates that only that playbook renews.
-func (h HostCheck) needsSystemdEtcd() bool {
-	return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return f.Advised().Runs(advice.SystemdEtcd) })
+// needsPlaybookForEtcd reports whether the host has certificates that only a playbook for etcd renews.
+func (h HostCheck) needsPlaybookForEtcd() bool {
+	return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return f.Advised().Runs(advice.SystemdEtcd, advice.ExternalEtcd) })
 }

@@ -41,7 +41,7 @@ func Metrics(o Overview) []metrics.Family {
 		byState := map[string]int{}
 		for _, c := range h.Expiry.Certificates {
 			byState[c.State]++
-			if c.State == string(kube.Unused) { // Its dates would set off alerts, although nothing fails.
+			if c.State == string(kube.Unused) || c.MayRotate() { // Its dates would set off alerts, although nothing fails.
 				continue
 			}
 			labels := certificateLabels(h, c)

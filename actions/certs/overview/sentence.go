@@ -57,11 +57,14 @@ func (o Overview) Sentence() string {
 	if workers := o.uncheckedWorkers(); len(workers) > 0 {
 		clauses = append(clauses, o.Say("workers, not checked: %s", o.Names(workers, most)))
 	}
+	if members := o.uncheckedEtcdHosts(); len(members) > 0 {
+		clauses = append(clauses, o.Say("etcd hosts, not checked: %s", o.Names(members, most)))
+	}
 	if kinds := o.untried(); len(kinds) > 0 {
 		clauses = append(clauses, o.Say("not tried: %s", strings.Join(kinds, ", ")))
 	}
 	noun := "master"
-	if slices.ContainsFunc(o.Hosts, HostCheck.worker) || slices.ContainsFunc(o.Hosts, HostCheck.outsideCluster) {
+	if o.countMasters() < len(o.Hosts) {
 		noun = "host"
 	}
 	subject := o.Count(len(checked), noun)
@@ -111,7 +114,7 @@ func (o Overview) RenewedAgain() string {
 			clauses = append(clauses, c)
 		}
 	}
-	if len(clauses) == 0 || len(o.renewals()) == 0 || slices.ContainsFunc(o.Hosts, HostCheck.needsSystemdEtcd) {
+	if len(clauses) == 0 || len(o.renewals()) == 0 || slices.ContainsFunc(o.Hosts, HostCheck.needsPlaybookForEtcd) {
 		return ""
 	}
 	return o.join(append(clauses, o.Say("the next run or timer renews them again"))...)
@@ -155,8 +158,10 @@ func (h HostCheck) worker() bool {
 	return h.Expiry != nil && catalog.RoleOf(has) == catalog.Worker
 }
 
-// outsideCluster reports whether a host only has certificates of the site's own services.
-func (h HostCheck) outsideCluster() bool { return h.Expiry != nil && h.Expiry.OnlyOthers }
+// outsideCluster reports whether a host is no node. It only has etcd, or certificates of the site's own services.
+func (h HostCheck) outsideCluster() bool {
+	return h.Expiry != nil && (h.Expiry.OnlyOthers || h.Expiry.EtcdHost)
+}
 
 // isUnseen reports whether a certificate is one of the site's, and nothing shows whether it is in use.
 func (h HostCheck) isUnseen(c certs.Certificate) bool {

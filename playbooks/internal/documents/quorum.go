@@ -17,7 +17,8 @@ func (l *Loaded) quorumWarnings(plan *engine.Plan) (warnings []string) {
 	for step, batch := range plan.RestartsAtOnce(kube.Etcd) {
 		source := step.ID.Pos.Source
 		isOfPlaybook := source == l.Playbook.Source || IsShipped(source)
-		if isOfPlaybook && slices.Contains(recoveries, l.BasedOn()) {
+		revivesMembers := l.BasedOn() == "external-etcd" && step.ID.Value == "revive_etcd" // It only runs without a quorum.
+		if isOfPlaybook && (slices.Contains(recoveries, l.BasedOn()) || revivesMembers) {
 			continue
 		}
 		members := etcdMembers(plan)

@@ -13,13 +13,38 @@ func (l *Loaded) Workers() []string {
 	return slices.DeleteFunc(slices.Clone(workers), func(name string) bool { return slices.Contains(masters, name) })
 }
 
-// SelectedWorkers returns those of them that --limit selects.
+// IsMaster reports whether a host is in the group masters.
+func (l *Loaded) IsMaster(name string) bool {
+	masters, _ := l.Inventory.Members("masters")
+	return slices.Contains(masters, name)
+}
+
+// SelectedWorkers returns those of [Loaded.Workers] that --limit selects.
 func (l *Loaded) SelectedWorkers() []string {
 	selected := l.selected()
 	return slices.DeleteFunc(l.Workers(), func(name string) bool {
 		_, isSelected := slices.BinarySearch(selected, name)
 		return !isSelected
 	})
+}
+
+// SelectedEtcdHosts returns the hosts of the group etcd that --limit selects, and that are neither masters nor workers.
+// areNamed says whether the limit names one of them, or a group with one.
+func (l *Loaded) SelectedEtcdHosts() (hosts []string, areNamed bool) {
+	members, _ := l.Inventory.Members("etcd")
+	masters, _ := l.Inventory.Members("masters")
+	workers, _ := l.Inventory.Members("workers")
+	for _, name := range members {
+		if !slices.Contains(masters, name) && !slices.Contains(workers, name) && slices.Contains(l.selected(), name) {
+			hosts = append(hosts, name)
+		}
+	}
+	for _, pattern := range l.limit {
+		named, _ := l.Inventory.Members(pattern.Value) // A name with "!" has no members.
+		isEtcdHost := func(name string) bool { return slices.Contains(hosts, name) }
+		areNamed = areNamed || pattern.Value != "all" && slices.ContainsFunc(named, isEtcdHost)
+	}
+	return hosts, areNamed
 }
 
 // ChangesWorkers reports whether the playbook is a shipped one that renews certificates on hosts besides the masters.
@@ -33,7 +58,7 @@ func (l *Loaded) ChangesWorkers() bool {
 	return false
 }
 
-// CheckOfWorkers returns the shipped playbook check for some workers. Overlays are left out, because they were
+// CheckOfWorkers returns the shipped playbook check for some workers or etcd hosts. Overlays are left out, because they were
 // written for masters. dueWithin is the masters' value of renew_before. It also applies to the workers, unless the
 // inventory gives one its own and the command does not override that.
 func (l *Loaded) CheckOfWorkers(workers []string, dueWithin string) (*Loaded, error) {
@@ -46,7 +71,11 @@ func (l *Loaded) CheckOfWorkers(workers []string, dueWithin string) (*Loaded, er
 		playbook.Plays[0].Hosts = append(playbook.Plays[0].Hosts, schema.Text{Value: name})
 	}
 	threshold := playbook.Vars["renew_before"]
-	threshold.Default = schema.Literal(dueWithin, "--warn")
+	if dueWithin != "" {
+		threshold.Default = schema.Literal(dueWithin, "--warn")
+	} else if given, isSet := l.set["renew_before"]; isSet { // No master was checked.
+		threshold.Default = given
+	}
 	playbook.Vars["renew_before"] = threshold
 
 	check := &Loaded{Playbook: playbook, Inventory: l.Inventory, plugins: l.plugins, mayBeUnused: anyVariable, set: map[string]schema.Value{}}
@@ -55,6 +84,10 @@ func (l *Loaded) CheckOfWorkers(workers []string, dueWithin string) (*Loaded, er
 	}
 	if missing, isSet := l.set["missing"]; isSet { // Otherwise a file that the site does without would be reported.
 		check.set["missing"] = missing
+	}
+	members, _ := l.SelectedEtcdHosts()
+	if verify, isSet := l.set["verify_served"]; isSet && slices.Contains(members, workers[0]) {
+		check.set["verify_served"] = verify
 	}
 	return check, nil
 }

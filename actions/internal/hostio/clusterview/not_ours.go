@@ -73,6 +73,14 @@ func AwaitedMasters(ctx context.Context, p engine.Probe, l kube.Layout) []engine
 	if len(names) == 0 {
 		others, all = display.Message("the other masters"), "MASTER1,MASTER2,MASTER3"
 	}
+	if l.EtcdOnly {
+		return []engine.Finding{{
+			Code: codes.EtcdAlone,
+			What: display.Message("this etcd member is done; it runs, but has no quorum without %s", display.Names(names, 0)),
+			Cure: display.Message("on a machine that reaches all etcd members and masters over SSH, " +
+				"put them into the groups etcd and masters of an inventory, and run 'sudo certbook repair -i INVENTORY'"),
+		}}
+	}
 	return []engine.Finding{{
 		Code: codes.EtcdAlone,
 		What: display.Message("this master is done; its etcd runs, but has no quorum without %s", others),

@@ -2,6 +2,7 @@
 package inrun
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -48,4 +49,21 @@ func Restarts(p engine.Probe, service string) bool {
 func FollowsCut(p engine.Probe) bool {
 	_, by := Of(p).CutOff()
 	return by != nil
+}
+
+// IsEtcdHost reports whether the inventory has the host in the group etcd, and not among the masters.
+func IsEtcdHost(p engine.Probe) bool {
+	_, groups := Of(p).Entry()
+	return slices.Contains(groups, "etcd") && !slices.Contains(groups, "masters")
+}
+
+// CountOtherHosts counts the other hosts of the inventory that match, as for [contract.View]. It connects to none.
+func CountOtherHosts(ctx context.Context, p engine.Probe, matches func(groups []string, active bool) bool) (count int) {
+	Of(p).OtherHosts(ctx, func(groups []string, active bool) bool {
+		if matches(groups, active) {
+			count++
+		}
+		return false
+	})
+	return count
 }

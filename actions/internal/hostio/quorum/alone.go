@@ -65,14 +65,7 @@ func AwaitAlone(ctx context.Context, h engine.Host, layout kube.Layout, limit ti
 
 // IsOnlyMaster reports whether the inventory has no master but this host, beside those that --limit excludes by name.
 func IsOnlyMaster(ctx context.Context, p engine.Probe) bool {
-	others := 0
-	inrun.Of(p).OtherHosts(ctx, func(groups []string, active bool) bool {
-		if mayBeMaster(groups, active) {
-			others++
-		}
-		return false // No connection is needed to count them.
-	})
-	return others == 0
+	return inrun.CountOtherHosts(ctx, p, mayBeMaster) == 0
 }
 
 func readQuorum(ctx context.Context, p engine.Probe, etcd kube.Manifest) (q kube.Quorum, runs bool) {

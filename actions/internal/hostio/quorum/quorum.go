@@ -51,7 +51,7 @@ func BeforeRenewal(ctx context.Context, p engine.Probe, layout kube.Layout, now 
 	if !slices.ContainsFunc(run.SureToFollow(), Needed) || isHealthy(ctx, p, layout) {
 		return nil
 	}
-	return judge(ctx, run, valid, run.StartedHosts())
+	return judge(ctx, p, valid, run.StartedHosts())
 }
 
 // BeforeWaiting returns an error if this host's member of etcd is unhealthy, and no waiting can mend that.
@@ -65,7 +65,7 @@ func BeforeWaiting(ctx context.Context, p engine.Probe, layout kube.Layout) erro
 // BeforeRestart returns an error if this host's member of etcd would find no quorum after a restart. It may have one
 // now, because members keep their connections when their certificates expire.
 func BeforeRestart(ctx context.Context, p engine.Probe) error {
-	return judge(ctx, inrun.Of(p), readMember(ctx, p), nil)
+	return judge(ctx, p, readMember(ctx, p), nil)
 }
 
 // isHealthy reports whether the host's member of etcd is healthy, or the host has none.
@@ -74,18 +74,15 @@ func isHealthy(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
 	return !ok || node.HealthProblem(ctx, p, nil, etcd.HealthURLs()...) == ""
 }
 
-// judge reads the other masters of the inventory. Those in renewed count as valid, whatever their files say.
-func judge(ctx context.Context, run inrun.View, own member, renewed []string) error {
-	masters := 0
-	others := run.OtherHosts(ctx, func(groups []string, active bool) bool {
-		isMaster := mayBeMaster(groups, active)
-		if isMaster {
-			masters++
-		}
-		return isMaster
-	})
+// judge reads the other hosts that may have a member. Those in renewed count as valid, whatever their files say.
+func judge(ctx context.Context, p engine.Probe, own member, renewed []string) error {
+	mayBeMember := mayBeMaster
+	if inrun.IsEtcdHost(p) {
+		mayBeMember = func(groups []string, _ bool) bool { return slices.Contains(groups, "etcd") }
+	}
+	others := inrun.Of(p).OtherHosts(ctx, mayBeMember)
 	names := slices.Sorted(maps.Keys(others))
-	members := make([]member, masters) // Those that cannot be reached come last, and stay unchecked.
+	members := make([]member, inrun.CountOtherHosts(ctx, p, mayBeMember)) // Those that cannot be reached come last, and stay unchecked.
 	var reads []func() error
 	for i, name := range names {
 		reads = append(reads, func() error { members[i] = readMember(ctx, others[name]); return nil })
@@ -103,6 +100,10 @@ func judge(ctx context.Context, run inrun.View, own member, renewed []string) er
 	}
 	if expiredOn == nil || !isLost(own, members) {
 		return nil
+	}
+	if inrun.IsEtcdHost(p) {
+		return lostError{display.Errorf("etcd cannot get a quorum, because its certificates have expired on %s; "+
+			"renew all members with 'certbook run external-etcd', without restart_all", display.Names(expiredOn, 0))}
 	}
 	return lostError{display.Errorf("etcd cannot get a quorum, because its certificates have expired on %s; "+
 		"renewing one master at a time cannot work; run 'certbook run recover', which renews all of them at once", display.Names(expiredOn, 0))}

@@ -10,6 +10,7 @@
 //   - An input that has only changed is a warning, unless the run has changed it.
 //   - A changed encryption config refuses the restart, unless the API server has loaded it.
 //   - So does a changed input with which the process has failed to start on another host.
+//   - A working API server is not stopped while its external etcd serves only expired certificates.
 //   - What cannot be determined is no reason to refuse.
 //   - An operator can overrule each refusal by its ID.
 //

@@ -66,6 +66,9 @@ type Preparation = func(context.Context, engine.Host) error
 
 // IsDoubtful reports whether [Restart.Check] may refuse or prepare something, or whether the host could not be read.
 func (r Restart) IsDoubtful(ctx context.Context, p engine.Probe) bool {
+	if r.dependsOnExternalEtcd(ctx, p) { // etcd is only asked once it is known that the API server has to restart.
+		return true
+	}
 	return slices.ContainsFunc(r.examine(ctx, p), func(found *process) bool {
 		return len(found.obstacles)+len(found.pulls) > 0 || found.isUnread
 	})
@@ -136,6 +139,9 @@ func (r Restart) examine(ctx context.Context, p engine.Probe) []*process {
 		processes = append(processes, found)
 		work = append(work, func() error {
 			examine(found)
+			if name == kube.APIServer && r.dependsOnExternalEtcd(ctx, p) {
+				found.examineExternalEtcd(ctx)
+			}
 			found.examineFailedStarts(ctx)
 			return nil
 		})

@@ -53,7 +53,7 @@ const (
 	AddressLost       = "address-lost"       // A control-plane node no longer has the IP address in its manifests.
 	MasterEmpty       = "master-empty"       // A control-plane node has no Kubernetes files, as after kubeadm reset.
 	WorkerEmpty       = "worker-empty"       // A worker has no Kubernetes files, as after kubeadm reset.
-	EtcdAlone         = "etcd-alone"         // This node is repaired, but etcd has no quorum until the other members are back.
+	EtcdAlone         = "etcd-alone"         // etcd has no quorum until other members are back, or no member of an external etcd answers.
 	BalancerDown      = "balancer-down"      // The API server works, but not through the load balancer or virtual IP.
 	EtcdAlarm         = "etcd-alarm"         // etcd has raised the NOSPACE or CORRUPT alarm, because its database is full or damaged.
 	Kubeadm           = "kubeadm"            // kubeadm is missing, does not match the cluster's version, or is currently running.

@@ -186,7 +186,7 @@ func (c *cluster) canGoOnWithoutUnreachable() bool {
 
 // hasOnlyWorkers reports whether somebody has started Certbook on a worker, or has named no master.
 func (c *cluster) hasOnlyWorkers() bool {
-	return !c.isRemainder && !slices.ContainsFunc(c.hosts, Host.mayBeMaster)
+	return !c.isRemainder && c.excluded() == 0 && !slices.ContainsFunc(c.hosts, Host.mayBeMaster)
 }
 
 func withoutFlags(a advice.Advice) advice.Advice {

@@ -36,7 +36,7 @@ func (p *planner) addCosts() {
 		default:
 			cost.API = advice.OutageBrief
 		}
-		isDown = isDown && s.Advice.Runs(advice.CheckOnly, advice.SystemdEtcd) // Any other run brings the masters back.
+		isDown = isDown && s.Advice.Runs(advice.CheckOnly, advice.SystemdEtcd, advice.ExternalEtcd) // Any other run brings the masters back.
 	}
 }
 

@@ -103,6 +103,9 @@ func Diagnose(hosts []Host, c Circumstances, beyondLimit ...Host) Diagnosis {
 	known := slices.Concat(hosts, beyondLimit)
 	beyondLimit = slices.DeleteFunc(markHosts(beyondLimit, known), func(h Host) bool { return !h.isCheckedMaster() })
 	d := diagnose(markHosts(hosts, known), beyondLimit, c)
+	if len(hosts) == 1 && hosts[0].isMember() { // An etcd host has no admin.conf.
+		c.LacksKubeconfig = nil
+	}
 	d.Route = withNewKubeconfig(d.Route, c)
 	return d
 }

@@ -28,7 +28,9 @@ func (h Host) hasCertificateNamed(name string) bool {
 func (h Host) isWorker() bool { return catalog.RoleOf(h.hasCertificateNamed) == catalog.Worker }
 
 // mayBeMaster reports whether the host is a master, or is not known to be something else.
-func (h Host) mayBeMaster() bool { return h.Expiry == nil || !h.isWorker() && !h.Expiry.OnlyOthers }
+func (h Host) mayBeMaster() bool {
+	return h.Expiry == nil || !h.isWorker() && !h.Expiry.OnlyOthers && !h.Expiry.EtcdHost
+}
 
 func (h Host) isCheckedMaster() bool { return h.Expiry != nil && h.mayBeMaster() }
 
@@ -91,16 +93,16 @@ func (h Host) needsNewCertificate() bool {
 // certificate of an external CA is due without one, and a plan has none for what it would renew itself.
 func (h Host) hasWorkForRenewal() bool {
 	switch {
-	case h.awaitsPerson:
+	case h.awaitsPerson, h.isEtcdHost():
 		return false
 	case h.hasUse(kube.Stale, kube.Refused) && !h.isKeptFromRestarts():
 		return true
 	case h.isWorker(): // A renewal leaves it alone.
 		return false
 	}
-	hasEtcdUnit := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return ownAdvice(f).Runs(advice.SystemdEtcd) })
+	needsPlaybookForEtcd := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return renewsEtcd(ownAdvice(f)) })
 	hasCertificateToRenew := h.hasCertificate(func(c certs.Certificate) bool {
-		hasOwnPlaybook := hasEtcdUnit && c.CA == catalog.EtcdCA
+		hasOwnPlaybook := c.CA == catalog.EtcdCA && (needsPlaybookForEtcd || c.External && h.isMember())
 		return c.Verdict().ByRenewal && !hasOwnPlaybook
 	})
 	return hasCertificateToRenew || h.needsNewCertificate()

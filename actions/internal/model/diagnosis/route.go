@@ -29,6 +29,7 @@ const (
 	prepareWorkers
 	repairWorkers // A master signs for them, and they report to the API.
 	startFailed   // A kubelet or a component does not start, although the files of its host are right.
+	maintainEtcd  // A renewal of the masters would wait for their client certificate for etcd.
 	maintain      // These things are due, and still work.
 	await         // Something is not running, and no reason is known.
 	byHand
@@ -155,6 +156,8 @@ func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
 		return p.stepBeforeRuns(h, f)
 	case !p.caFix.IsZero() && fix == p.caFix:
 		return automatic(mendCAs, fix)
+	case h.isAboutExternalEtcd(f) && needsPerson(fix):
+		return forPerson(p.stageOfEtcdByHand(), fix, h.hostsToActOn(f)...)
 	case f.Code == codes.OwnKubeconfig && !fix.HasCommand(): // That file is on this machine, and not on the host.
 		return forPerson(byHand, fix)
 	case fix.Verb != advice.VerbRun && fix.Verb != advice.VerbKubeconfig:
@@ -187,6 +190,8 @@ func stageOfCommand(h Host, f engine.Finding, fix advice.Advice) stage {
 	switch {
 	case isRotation(fix):
 		return mendByRotation
+	case f.OnlyDue && fix.Runs(advice.ExternalEtcd):
+		return maintainEtcd
 	case f.OnlyDue:
 		return maintain
 	case fix.Verb == advice.VerbKubeconfig:
@@ -207,7 +212,7 @@ func (p *planner) waitsForCAs(run advice.Advice) bool {
 	case run.Runs(advice.Restore):
 		return p.caFix.Runs(advice.Restore)
 	}
-	return isRenewal(run) || run.Runs(advice.Extend)
+	return isRenewal(run) || run.Runs(advice.Extend, advice.ExternalEtcd)
 }
 
 // renewalStep returns the step for what the playbook renew would fix on a host in a cluster that works.
@@ -378,7 +383,7 @@ func automatic(at stage, a advice.Advice) step {
 	switch {
 	case needsPerson(a), at == byHand:
 		return forPerson(at, a)
-	case at == maintain:
+	case at == maintain, at == maintainEtcd:
 		return step{advice.Step{Kind: advice.KindRoutine, Advice: a}, at}
 	}
 	return step{advice.Step{Kind: advice.KindRepair, Advice: a}, at}

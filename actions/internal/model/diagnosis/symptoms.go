@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"slices"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
 	"certbook/engine"
@@ -25,7 +26,8 @@ func earlierHostReportsIt(c *cluster, h Host, f engine.Finding) bool {
 
 // masterIsNotDone reports whether it is too early to say that the master is done, and that the others are not in the inventory.
 func masterIsNotDone(c *cluster, h Host, _ engine.Finding) bool {
-	return h.hasFileToMend() || c.leftOut() > 0
+	hasOwnMember := h.hasCertificateNamed(catalog.EtcdServer) // Otherwise the finding is about an external etcd.
+	return hasOwnMember && (h.hasFileToMend() || c.leftOut() > 0)
 }
 
 // runStartsKubelet reports whether a run will mend files and start the kubelet, whatever its log says.
@@ -87,9 +89,9 @@ func kubeletLacksCertificate(c *cluster, h Host, f engine.Finding) bool {
 
 // cannotRun reports whether a reason is known why a part of the control plane does not work.
 func (c *cluster) cannotRun() bool {
-	return slices.ContainsFunc(slices.Concat(c.hosts, c.beyondLimit), func(h Host) bool {
+	return c.etcdHasExpired() || slices.ContainsFunc(slices.Concat(c.hosts, c.beyondLimit), func(h Host) bool {
 		cannotStart := h.hasObstacle || h.has(codes.CannotLoad, codes.EtcdAlone)
-		return h.mayBeMaster() && (cannotStart || h.isDamaged())
+		return (h.mayBeMaster() || h.isEtcdHost()) && (cannotStart || h.isDamaged())
 	})
 }
 

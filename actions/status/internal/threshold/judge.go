@@ -12,6 +12,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -31,7 +32,12 @@ func Judge(h overview.HostCheck, before time.Duration, at time.Time) overview.Ho
 			findings = append(findings, f.With(Without(f.Advised())))
 		}
 	}
-	if len(newlyDue) > 0 {
+	if len(newlyDue) > 0 && expiry.EtcdHost {
+		due := engine.Finding{Code: codes.CertificateDue, OnlyDue: true}
+		renewal := Renew(before)
+		renewal.Playbook = advice.ExternalEtcd
+		findings = append(findings, naming(due, newlyDue).With(renewal))
+	} else if len(newlyDue) > 0 {
 		due := engine.Finding{Code: codes.CertificateDue, Renewal: true, OnlyDue: true}
 		findings = append(findings, naming(due, newlyDue).With(Renew(before)))
 	}
@@ -74,6 +80,9 @@ func judgeCertificates(e certs.Expiry, before time.Duration, at time.Time) (_ ce
 
 // dueTime returns when a certificate becomes due, by the rule of [kube.Found.DueThreshold].
 func dueTime(c certs.Certificate, before time.Duration) (_ time.Time, exists bool) {
+	if c.Address != "" {
+		return c.DueAtEndpoint(before), !c.MayRotate()
+	}
 	start, _ := time.Parse(time.RFC3339, c.NotBefore)
 	end, err := time.Parse(time.RFC3339, c.NotAfter)
 	lifetime := end.Sub(start)

@@ -62,14 +62,16 @@ func rolloutFor(a advice.Advice) []string {
 }
 
 // renewalIsDue reports whether a host has a certificate that is due, and that the playbook renew replaces.
-// That playbook does not extend a CA, and does not renew the certificates of an etcd under systemd.
+// That playbook does not extend a CA, and does not renew the certificates of an external etcd.
 func renewalIsDue(h overview.HostCheck) bool {
-	if h.Expiry == nil {
+	if h.Expiry == nil || h.Expiry.EtcdHost {
 		return false
 	}
-	systemdEtcd := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return f.Advised().Runs(advice.SystemdEtcd) })
+	needsPlaybookForEtcd := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool {
+		return f.Advised().Runs(advice.SystemdEtcd, advice.ExternalEtcd)
+	})
 	return slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool {
-		hasOwnPlaybook := systemdEtcd && c.CA == "etcd-ca"
+		hasOwnPlaybook := needsPlaybookForEtcd && c.CA == "etcd-ca"
 		return c.State == string(kube.Due) && c.Verdict().ByRenewal && !hasOwnPlaybook
 	})
 }

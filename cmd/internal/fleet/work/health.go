@@ -69,7 +69,7 @@ func (c Cluster) probeHealth(ctx context.Context, lastWave bool, suspects, dismi
 			return fleet.Report{Result: fleet.Result{Outcome: fleet.NoKubernetes}}
 		}
 		out := healthReport(r, found, suspects, dismissed)
-		filesAreSound := damageIn(found) == nil && found.Urgency() != certs.Urgent
+		filesAreSound := damageIn(found) == nil && withoutEndpoints(found).Urgency() != certs.Urgent
 		mayBeStarting := out.Outcome == fleet.Unhealthy && filesAreSound && slices.ContainsFunc(suspects, hasJustEnded)
 		if !mayBeStarting {
 			return out
@@ -146,13 +146,24 @@ func judgeFiles(found overview.Overview, suspects []*change) (outcome fleet.Outc
 	if fresh := newDamage(found, suspects); fresh != nil {
 		return fleet.Unhealthy, describeDamage(fresh)
 	}
-	if found.Urgency() == certs.Urgent {
+	if withoutEndpoints(found).Urgency() == certs.Urgent {
 		return fleet.Unhealthy, found.Sentence()
 	}
 	if old := slices.DeleteFunc(damageIn(found), func(d damage) bool { return d.optional }); len(old) > 0 {
 		return fleet.Attention, alreadyDamaged(describeDamage(old))
 	}
 	return fleet.Healthy, ""
+}
+
+// withoutEndpoints leaves out the certificates that an external etcd serves. They halt no rollout while the API is ready.
+func withoutEndpoints(found overview.Overview) overview.Overview {
+	found.Hosts = slices.Clone(found.Hosts)
+	for i, h := range found.Hosts {
+		if h.Expiry != nil {
+			found.Hosts[i].Expiry = new(h.Expiry.WithEndpoints(nil))
+		}
+	}
+	return found
 }
 
 func alreadyDamaged(how string) string {

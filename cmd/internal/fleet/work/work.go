@@ -219,7 +219,7 @@ func expires(found overview.Overview) (first time.Time) {
 		}
 		for _, cert := range h.Expiry.Certificates {
 			kubeletRenewsIt := cert.State == string(kube.OK) && cert.RenewedBy == kube.ByKubelet
-			if kubeletRenewsIt || cert.State == string(kube.Unused) {
+			if kubeletRenewsIt || cert.MayRotate() || cert.State == string(kube.Unused) {
 				continue
 			}
 			end, err := time.Parse(time.RFC3339, cert.NotAfter)

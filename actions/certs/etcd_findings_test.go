@@ -1,0 +1,63 @@
+package certs
+
+import (
+	"testing"
+	"time"
+
+	"certbook/engine"
+	"certbook/schema/advice"
+
+	"github.com/stretchr/testify/require"
+)
+
+// reportOfEtcd returns a check of two masters. Both have seen one certificate at an endpoint.
+func reportOfEtcd(left, lifetime time.Duration) *engine.Report {
+	now := time.Now()
+	served := Certificate{
+		Name: "etcd-server (192.0.2.21:2379)", Address: "192.0.2.21:2379", State: "ok", SHA256: "served",
+		NotBefore: timestamp(now.Add(left - lifetime)), NotAfter: timestamp(now.Add(left)),
+	}
+	rep := &engine.Report{Run: engine.RunInfo{Started: now}, Hosts: map[string]*engine.HostReport{}, Steps: map[string][]*engine.StepReport{}}
+	for _, name := range []string{"m1", "m2"} {
+		etcd := externalEtcd{Endpoints: []string{served.Address}, Answered: 1, Certificates: []Certificate{served}, Hosts: 1}
+		addToReport(rep, name, nil, Expiry{DueWithin: "30d", Certificates: []Certificate{{Name: "apiserver", State: "ok"}}}, Proofs{Etcd: etcd})
+	}
+	concludeEtcd(rep)
+	return rep
+}
+
+func addToReport(rep *engine.Report, name string, findings []engine.Finding, outputs ...any) {
+	rep.Order, rep.Hosts[name] = append(rep.Order, name), &engine.HostReport{Findings: findings}
+	for _, out := range outputs {
+		rep.Steps[name] = append(rep.Steps[name], &engine.StepReport{Outputs: out})
+	}
+}
+
+func TestEndpointIsDueInTheLastTenthOfItsLife(t *testing.T) {
+	for _, c := range []struct {
+		left, lifetime time.Duration
+		isDue          bool
+	}{{29 * day, 365 * day, true}, {31 * day, 365 * day, false}, {10 * day, 90 * day, false}, {8 * day, 90 * day, true}} {
+		rep, logsIn := reportOfEtcd(c.left, c.lifetime), false
+		IncludeEtcdHosts(rep, false, func() { logsIn = true })
+		require.Equal(t, c.isDue, logsIn, c)
+		require.Equal(t, c.isDue, len(rep.Hosts["m1"].Findings) == 1, c)
+		require.Empty(t, rep.Hosts["m2"].Findings, "the first master has reported it")
+	}
+}
+
+func TestMemberTakesOverTheFindingOfItsEndpoint(t *testing.T) {
+	for _, hasKey := range []bool{true, false} {
+		rep := reportOfEtcd(day, 365*day)
+		member := Expiry{EtcdHost: true, Certificates: []Certificate{{Name: "etcd-server", SHA256: "served", Renewable: hasKey, External: !hasKey}}}
+		IncludeEtcdHosts(rep, false, func() {
+			addToReport(rep, "e1", []engine.Finding{engine.Finding{Renewal: true}.With(advice.Run(advice.Renew))}, member)
+			rep.Hosts["m1"].UncheckedEtcdHosts = map[string]string{"e2": "connection refused"}
+		})
+		require.Empty(t, rep.Hosts["m1"].Findings)
+		fix := rep.Hosts["e1"].Findings[0].Advice
+		require.Equal(t, advice.ExternalEtcd, fix.Playbook)
+		require.Equal(t, !hasKey, fix.NeedsPerson())
+		require.Equal(t, hasKey, fix.Limit == "!e2")
+	}
+}

@@ -1,0 +1,232 @@
+package renewal_test
+
+import (
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"certbook/actions/kube/kubetest"
+	"certbook/actions/node/nodetest"
+	"certbook/cmd/internal/clitest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// splitSandbox is a sandbox with an external etcd. m1 is its master, and m2 and m3 are its etcd hosts. As on
+// kubernetes.io, only one of those has the key of etcd's CA, and that is m3.
+type splitSandbox struct{ clitest.Sandbox }
+
+// newSplitSandbox starts it. The API server has the given endpoints, or else those of the two members.
+func newSplitSandbox(t *testing.T, validFor time.Duration, endpoints ...string) splitSandbox {
+	t.Helper()
+	s := splitSandbox{clitest.NewSandbox(t, validFor, func(root string) {
+		if filepath.Base(root) == "m1" {
+			pointToEtcd(t, filepath.Dir(root), endpoints)
+		}
+	})}
+	s.remove("m1", "etc/kubernetes/manifests/etcd.yaml", "etc/kubernetes/pki/etcd/[hps]*", "etc/kubernetes/pki/etcd/ca.key")
+	s.remove("m2", "etc/kubernetes/pki/etcd/ca.key")
+	for _, member := range []string{"m2", "m3"} {
+		s.remove(member, "etc/kubernetes/manifests/kube-*", "etc/kubernetes/*.conf", "etc/kubernetes/pki/*.*", "var/lib/kubelet/pki/kubelet-client*")
+	}
+	s.setGroups("masters: {hosts: [m1]}, etcd: {hosts: [m2, m3]}")
+	return s
+}
+
+// pointToEtcd gives the API server of m1 other endpoints. The simulated server only uses the last flag, which has no TLS.
+// So it goes on working when certificates expire, as a real one does with its open connections.
+func pointToEtcd(t *testing.T, dir string, endpoints []string) {
+	t.Helper()
+	flag := func(host, name string) string {
+		manifest := nodetest.Text(t, filepath.Join(dir, host, "etc/kubernetes/manifests/etcd.yaml"))
+		return regexp.MustCompile(`--` + name + `=(\S+)`).FindStringSubmatch(manifest)[1]
+	}
+	if endpoints == nil {
+		endpoints = []string{flag("m2", "listen-client-urls"), flag("m3", "listen-client-urls")}
+	}
+	file := filepath.Join(dir, "m1/etc/kubernetes/manifests/kube-apiserver.yaml")
+	flags := "--etcd-servers=" + strings.Join(endpoints, ",") + "\n    - --etcd-servers=" + flag("m3", "listen-metrics-urls")
+	nodetest.Put(t, file, regexp.MustCompile(`--etcd-servers=\S+`).ReplaceAllString(nodetest.Text(t, file), flags), 0o644)
+}
+
+func (s splitSandbox) remove(host string, patterns ...string) {
+	s.Helper()
+	for _, pattern := range patterns {
+		files, err := filepath.Glob(filepath.Join(s.Dir, host, pattern))
+		require.NoError(s, err)
+		for _, file := range files {
+			require.NoError(s, os.Remove(file))
+		}
+	}
+}
+
+// setGroups writes the inventory. It also has the host gone, which cannot be reached.
+func (s splitSandbox) setGroups(groups string) {
+	s.Helper()
+	text := "version: 1\nvars: {exchange: " + filepath.Join(s.Dir, "requests") + "}\ngroups: {" + groups + "}\nhosts:\n  gone: {address: 127.0.0.1, ssh: {port: 1}}\n"
+	for _, host := range clitest.SandboxMasters {
+		text += fmt.Sprintf("  %s: {connection: local, root: %q}\n", host, filepath.Join(s.Dir, host))
+	}
+	nodetest.Put(s.T, s.Inventory, text, 0o600)
+}
+
+// ends is [clitest.Sandbox.Ends] with the run directory for every command. The simulated members miss the one of m1, so
+// external-etcd goes without its gate.
+func (s splitSandbox) ends(want int, args ...string) string {
+	s.Helper()
+	if slices.Contains(args, "external-etcd") {
+		args = append(args, clitest.Overlay(s.T, "- {id: etcd_gate, off: two members}\n")...)
+	}
+	code, stdout, stderr := clitest.Certbook(s.T, append(args, "-i", s.Inventory, "--run-dir", s.Runs)...)
+	require.Equal(s, want, code, stdout+stderr)
+	return stdout + stderr
+}
+
+// lasts asks openssl whether etcd's CA has signed a certificate of a host, and whether that has 100 days left.
+func (s splitSandbox) lasts(host, file string) bool {
+	s.Helper()
+	return clitest.OpenSSLAccepts(s.T, s.PKI("m3", "etcd/ca.crt"), s.PKI(host, file), 100)
+}
+
+// expire signs certificates of a host again, so that they ended yesterday.
+func (s splitSandbox) expire(host string, names ...string) {
+	s.Helper()
+	load := func(host, name string) kubetest.Signer {
+		pair, err := tls.LoadX509KeyPair(s.PKI(host, name+".crt"), s.PKI(host, name+".key"))
+		require.NoError(s, err)
+		return kubetest.Signer{Cert: pair.Leaf, Key: pair.PrivateKey.(crypto.Signer)}
+	}
+	ca := load("m3", "etcd/ca")
+	for _, name := range names {
+		old := load(host, name)
+		old.Cert.NotBefore, old.Cert.NotAfter = time.Now().AddDate(-1, 0, -1), time.Now().AddDate(0, 0, -1)
+		nodetest.Put(s.T, s.PKI(host, name+".crt"), string(kubetest.Sign(s.T, old.Cert, &ca, old.Key).PEM()), 0o644)
+	}
+}
+
+// serveEtcd returns the URL of a server whose certificate has so much left of a lifetime.
+func serveEtcd(t *testing.T, left, lifetime time.Duration) string {
+	t.Helper()
+	end := time.Now().Add(left)
+	pair := nodetest.IssueFor(t, nil, "etcd", end.Add(-lifetime), end, x509.ExtKeyUsageServerAuth)
+	server := httptest.NewUnstartedServer(nil)
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{pair.Cert.Raw}, PrivateKey: pair.Key}}}
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+const (
+	oneYear     = 365 * nodetest.Day
+	closedEtcd  = "https://127.0.0.1:1"
+	onlyMasters = "masters: {hosts: [m1]}"
+)
+
+func TestMemberWithTheCAKeySignsForTheOthers(t *testing.T) {
+	t.Parallel()
+	s := newSplitSandbox(t, 10*nodetest.Day)
+	before := s.KubernetesFiles()
+
+	var found struct {
+		Hosts []struct {
+			Expiry struct{ Certificates []struct{ Name string } }
+		}
+		Route []struct{ Advice struct{ Playbook string } }
+	}
+	require.NoError(t, json.Unmarshal([]byte(s.ends(3, "check", "-o", "json")), &found))
+	require.Len(t, found.Hosts, 3)
+	require.NotContains(t, fmt.Sprint(found.Hosts[0]), "etcd-server", "the members have listed their own certificates")
+	require.Equal(t, "[{{external-etcd}} {{renew}}]", fmt.Sprint(found.Route))
+
+	require.Contains(t, s.ends(0, "plan", "external-etcd"), "m2, m3")
+	renewal := s.ends(3, "run", "external-etcd", "--yes") // The master is still due.
+	for _, file := range []string{"m2/etcd/server.crt", "m2/etcd/peer.crt", "m3/etcd/server.crt", "m1/apiserver-etcd-client.crt"} {
+		host, name, _ := strings.Cut(file, "/")
+		require.True(t, s.lasts(host, name), file)
+	}
+	require.NoFileExists(t, s.PKI("m2", "etcd/ca.key"))
+	require.NotContains(t, s.ends(3, "check"), "m2", "nothing of etcd is due, so its hosts are not read")
+
+	code, _, stderr := clitest.Certbook(t, "rollback", regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(renewal), "--yes", "--run-dir", s.Runs)
+	require.Zero(t, code, stderr)
+	require.Equal(t, before, s.KubernetesFiles())
+
+	// Anybody can get the certificate of another member. That must not get a host a key for its names.
+	nodetest.Put(t, s.PKI("m2", "etcd/healthcheck-client.crt"), nodetest.Text(t, s.PKI("m3", "etcd/healthcheck-client.crt")), 0o644)
+	s.ends(1, "plan", "external-etcd")
+	s.remove("m2", "etc/kubernetes/pki/etcd/healthcheck-client.*")
+	require.Contains(t, s.ends(1, "plan", "external-etcd"), "another member only signs what etcd's CA has signed before")
+}
+
+func TestRenewalSparesAnAPIServerWhoseEtcdHasExpired(t *testing.T) {
+	t.Parallel()
+	expired := serveEtcd(t, -nodetest.Day, oneYear)
+	s := newSplitSandbox(t, 300*nodetest.Day, expired, closedEtcd)
+	s.setGroups(onlyMasters)
+	check := s.ends(4, "check")
+	require.Contains(t, check, strings.TrimPrefix(expired, "https://")+" serves a certificate that expired")
+	require.Contains(t, check, `{address: "127.0.0.1"}`)
+	s.ends(0, "check", "--set", "verify_served=false")
+
+	before := s.KubernetesFiles()
+	restart := []string{"run", "--yes", "--set", "force=true", "--set", "restart_all=true"}
+	refused := s.ends(1, restart...)
+	require.Contains(t, refused, "kube-apiserver would not start again, because etcd serves an expired certificate")
+	require.Equal(t, before, s.KubernetesFiles())
+	id := regexp.MustCompile(`kube-apiserver-[0-9a-f]{16}`).FindString(refused)
+	require.Contains(t, s.ends(3, append(restart, "--set", "restart_anyway=["+id+"]")...), "restarted")
+}
+
+func TestHealthyEtcdCausesNoLoginAndNoAlarm(t *testing.T) {
+	t.Parallel()
+	rotating := serveEtcd(t, 5*time.Hour, nodetest.Day)
+	s := newSplitSandbox(t, 300*nodetest.Day, serveEtcd(t, 200*nodetest.Day, oneYear), rotating, closedEtcd)
+	s.setGroups(onlyMasters + ", etcd: {hosts: [gone]}")
+	check := s.ends(0, "check")
+	require.Contains(t, check, "not tried: etcd at 127.0.0.1:1")
+	require.NotContains(t, check, "gone")
+	metrics := s.ends(0, "check", "-o", "prometheus")
+	require.Regexp(t, `x509_cert_not_after\{.*certificate="etcd-server \(`, metrics)
+	require.NotContains(t, metrics, strings.TrimPrefix(rotating, "https://"), "its end would set off the alert")
+
+	require.Contains(t, s.ends(0, "check", "--limit", "m1,etcd"), "etcd hosts, not checked: gone")
+	require.Contains(t, s.ends(1, "check", "--limit", "gone"), "could not check gone")
+	require.Contains(t, s.ends(2, "check", "--limit", "m2"), "nothing was checked")
+}
+
+func TestTimerReportsDueMembersAndRenewsTheMaster(t *testing.T) {
+	t.Parallel()
+	s := newSplitSandbox(t, 10*nodetest.Day)
+	night := s.ends(3, "run", "--unattended")
+	require.Contains(t, night, "certbook run external-etcd")
+	require.NotContains(t, night, "must be signed elsewhere")
+	require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m1", "ca.crt"), s.PKI("m1", "apiserver.crt"), 100))
+	require.False(t, s.lasts("m2", "etcd/server.crt"))
+	s.ends(0, "plan", "external-etcd") // It would sign the request that the timer has left.
+}
+
+func TestOneRepairBringsBackAnExpiredEtcd(t *testing.T) {
+	t.Parallel()
+	s := newSplitSandbox(t, 300*nodetest.Day)
+	s.expire("m1", "apiserver-etcd-client")
+	for _, member := range []string{"m2", "m3"} {
+		s.expire(member, "etcd/server", "etcd/peer", "etcd/healthcheck-client")
+	}
+	s.ends(0, "repair", "--yes")
+	require.True(t, s.lasts("m2", "etcd/peer.crt"))
+	require.True(t, s.lasts("m1", "apiserver-etcd-client.crt"))
+	s.ends(0, "check", "--limit", "masters,etcd")
+}
