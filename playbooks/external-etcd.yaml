@@ -73,7 +73,11 @@ plays:
       # trust. The masters have different CAs than the etcd hosts.
       - id: etcd_hosts
         action: compare-masters
-        with: {group: etcd, cas: '${gather_by_host("expiry.cas")}', healthy: '${gather_by_host("preflight.healthy")}'}
+        with:
+          group: etcd
+          cas: ${gather_by_host("expiry.cas")}
+          etcd_down: ${gather_by_host("expiry.etcd_down")}
+          healthy: ${gather_by_host("preflight.healthy")}
 
       - id: master_hosts
         action: compare-masters
@@ -98,9 +102,8 @@ plays:
           down: ${steps.expiry.control_plane_expired > 0}
           emergency: ${steps.master_hosts.out_of_service && sum(gather("expiry.control_plane_expired")) > 0}
 
-  # If expired members have cost etcd its quorum, a single renewed one cannot become
-  # healthy. So all of them get their files first. Nothing is rolled back here,
-  # because the old files do not work.
+  # Expired members come first, one at a time, if the others would have to wait for
+  # them at their gate. Nothing is rolled back here, because the old files do not work.
   - name: expired
     hosts: etcd
     serial: 1
@@ -114,7 +117,7 @@ plays:
 
       - id: backup_expired
         action: backup-dir
-        when: steps.etcd_hosts.out_of_service && steps.expiry.etcd_down && count(values(hosts), "etcd" in .groups) > 1
+        when: steps.etcd_hosts.expired_first && steps.expiry.etcd_down
         with:
           src: /etc/kubernetes
           leave_out: [tmp, "**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]
@@ -124,43 +127,62 @@ plays:
 
       - id: renew_expired
         action: renew-certs
-        when: steps.etcd_hosts.out_of_service && steps.expiry.etcd_down && count(values(hosts), "etcd" in .groups) > 1
+        when: steps.etcd_hosts.expired_first && steps.expiry.etcd_down
         with: {before: "${vars.renew_before}", missing: generate}
         timeout: 10m
 
+      # A member that runs reloads its pairs, and is not restarted.
+      - id: start_expired
+        action: restart-container
+        when: steps.etcd_hosts.expired_first && steps.expiry.etcd_down && not steps.etcd_hosts.out_of_service
+        with: {components: [etcd], method: "${vars.restart}"}
+        timeout: 10m
+
+      - id: expired_ready
+        action: wait-ready
+        when: steps.etcd_hosts.expired_first && steps.expiry.etcd_down && not steps.etcd_hosts.out_of_service && vars.restart != "none"
+        with: {components: [etcd], within: 3m}
+
+      - place: after_host
+        when: not steps.etcd_hosts.out_of_service
+    finally:
+      - place: always_after_host
+        when: not steps.etcd_hosts.out_of_service
+
+  # Without a quorum, a single renewed member cannot become healthy. So the run only
+  # waits for the members once all have their files, and starts them together.
   - name: revive
     hosts: etcd
     serial: all
     on_failure: stop
     steps:
-      # A member that runs reloads its pairs. The others start together, because a
-      # single one would find no quorum.
       - id: revive_etcd
         action: restart-container
-        when: steps.etcd_hosts.out_of_service && true in gather("expiry.etcd_down") && count(values(hosts), "etcd" in .groups) > 1
+        when: steps.etcd_hosts.expired_first && steps.etcd_hosts.out_of_service
         with: {components: [etcd], method: "${vars.restart}"}
         timeout: 10m
 
       - id: revived
         action: wait-ready
-        when: steps.etcd_hosts.out_of_service && true in gather("expiry.etcd_down") && count(values(hosts), "etcd" in .groups) > 1 && vars.restart != "none"
+        when: steps.etcd_hosts.expired_first && steps.etcd_hosts.out_of_service && vars.restart != "none"
         with: {components: [etcd], within: 5m}
 
       - place: after_host
+        when: steps.etcd_hosts.out_of_service
     finally:
       - place: always_after_host
+        when: steps.etcd_hosts.out_of_service
 
   - name: etcd
     hosts: etcd
     serial: 1               # never two members at once: etcd needs its quorum
     on_failure: rollback
     steps:
-      # The other members must be able to run without this one; see renew. A member
-      # with an expired certificate would keep the gate closed for those before it.
-      # New files stop no member, and restart_etcd guards the quorum by itself.
+      # The other members must be able to run without this one; see renew. A plan
+      # cannot know that while some have expired.
       - id: etcd_gate
         action: health-gate
-        when: steps.expiry.api_expired == 0 && true not in gather("expiry.etcd_down") && vars.restart != "none"
+        when: steps.expiry.api_expired == 0 && vars.restart != "none" && not (run.dry && steps.etcd_hosts.expired_first)
         retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
 
       - id: etcd_healthy
@@ -223,12 +245,12 @@ plays:
     steps:
       - id: revive_api
         action: restart-service
-        when: not steps.preflight.healthy && steps.expiry.control_plane_expired == 0 && true in gather("expiry.etcd_down") && vars.restart != "none"
+        when: not (steps?.preflight?.healthy ?? true) && steps.expiry.control_plane_expired == 0 && true in gather("expiry.etcd_down") && vars.restart != "none"
         with: {name: kubelet, force: true}
 
       - id: api_revived
         action: wait-ready
-        when: not steps.preflight.healthy && steps.expiry.control_plane_expired == 0 && true in gather("expiry.etcd_down") && vars.restart != "none"
+        when: not (steps?.preflight?.healthy ?? true) && steps.expiry.control_plane_expired == 0 && true in gather("expiry.etcd_down") && vars.restart != "none"
         with: {within: 6m}
 
   - name: requests
@@ -243,6 +265,14 @@ plays:
           names: [apiserver-etcd-client]
           before: ${vars.renew_before}
 
+      - id: has_signer
+        action: assert
+        with:
+          that: >-
+            ${len(steps?.requests?.unsigned ?? []) == 0 ||
+            any(values(hosts), any(.steps?.expiry?.certificates ?? [], .name == "etcd-server" && .renewable))}
+          message: no host of this run has the key of etcd's CA; add the member that has it to the group etcd, or sign apiserver-etcd-client.csr in ${vars.exchange}/HOST yourself, save the certificate next to it as apiserver-etcd-client.crt, and run again
+
   # The first host with the CA key signs all requests; the others have nothing left to sign.
   - name: sign
     hosts: etcd
@@ -251,7 +281,7 @@ plays:
     steps:
       - id: sign
         action: sign-certs
-        when: '"etcd-ca" not in steps.preflight.external_cas'
+        when: any(steps.expiry.certificates, .name == "etcd-server" && .renewable)
         with:
           from: ${vars.exchange}
           names: [apiserver-etcd-client]

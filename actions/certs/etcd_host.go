@@ -13,18 +13,21 @@ import (
 // onEtcdHost returns the certificates that a host needs if it runs only etcd, and whether the inventory has it for that.
 // It returns those of any other host as they are.
 func onEtcdHost(p engine.Probe, layout kube.Layout, found []kube.Found) (needed []kube.Found, isEtcdHost bool) {
+	_, hasAPIServer := layout.Pods.Component(kube.APIServer)
+	_, hasPod := layout.Pods.Component(kube.Etcd)
+	isNode := hasAPIServer || layout.Exists(layout.Kubelet.Kubeconfig)
+	hasOnlyUnit := layout.Etcd.Unit.Component != "" && node.Outside(found) && len(layout.Kubelet.Args) == 0
 	isInGroup := inrun.IsEtcdHost(p)
-	hasOnlyUnit := layout.Etcd.Unit.Component != "" && node.Outside(found) && !layout.EtcdOnly
-	hasKubelet := len(layout.Kubelet.Args) > 0
+	hasOtherEtcd := isInGroup && !isNode && !layout.Worker && !hasPod
 	switch {
-	case hasOnlyUnit && (isInGroup || !hasKubelet): // kubeadm has no files here, and kube.Unmanaged lists those of the unit.
-		return nil, isInGroup
+	case !layout.EtcdOnly && (hasOtherEtcd || hasOnlyUnit):
+		return nil, isInGroup // kubeadm has not set up this etcd. kube.Unmanaged lists the certificates of a unit.
 	case !layout.EtcdOnly || !isInGroup:
 		return found, false
 	}
 	found = slices.Clone(found)
 	for i, f := range found {
-		if f.Name == catalog.KubeletServer && !f.Absent && !layout.Exists(layout.Kubelet.Kubeconfig) {
+		if f.Name == catalog.KubeletServer && !f.Absent && !isNode {
 			found[i].Unused = true // This kubelet belongs to no cluster, so it has no clients.
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/clusterview"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/catalog"
@@ -43,7 +44,11 @@ func (a *Preflight) report(ctx context.Context, p engine.Probe) (engine.Result, 
 	needsKubeadm := !s.layout.Worker && !isEtcdUnitHost(s.layout) && a.Signer != "certbook"
 	if problem := versions(s.layout, s.kubeadm, s.kubeadmErr, &Readiness{}); problem != nil && needsKubeadm {
 		cannotSign := engine.Finding{Code: codes.Kubeadm, What: display.Message("%v, or let Certbook sign in its place", problem)}
-		res.Findings = append(res.Findings, cannotSign.With(advice.Run(advice.Renew, "signer=certbook")))
+		fix := advice.Run(advice.Renew, "signer=certbook")
+		if inrun.IsEtcdHost(p) { // The playbook for such a host has no other signer.
+			cannotSign.What, fix = problem.Error(), advice.Manual(display.Message("install kubeadm on this etcd host"))
+		}
+		res.Findings = append(res.Findings, cannotSign.With(fix))
 	}
 	if len(res.Findings) > 0 || !a.Running { // The logs would only show the consequences of these obstacles.
 		return res, nil

@@ -71,9 +71,20 @@ func isLoopback(host string) bool {
 
 // isEtcdOnly reports whether the host has only etcd. A master that has lost some of its files is still a master.
 func (l Layout) isEtcdOnly() bool {
-	_, hasAPIServer := l.Pods.Component(APIServer)
 	hasFilesOfMaster := l.Exists(l.pki("apiserver.crt")) || l.Exists(ConfigDir+"/admin.conf")
-	if hasAPIServer || hasFilesOfMaster {
+	return !hasFilesOfMaster && l.runsOnlyEtcd()
+}
+
+// AsEtcdHost returns the layout of a host that the inventory has for etcd, and not as a master. A copy of admin.conf does
+// not make it one.
+func (l Layout) AsEtcdHost() Layout {
+	l.EtcdOnly = l.runsOnlyEtcd()
+	return l
+}
+
+// runsOnlyEtcd reports whether the host has an etcd member of kubeadm, Kubespray or KubeKey, and no API server.
+func (l Layout) runsOnlyEtcd() bool {
+	if _, hasAPIServer := l.Pods.Component(APIServer); hasAPIServer {
 		return false
 	}
 	hasOnlyUnit := l.EtcdDir() != "" && !l.Exists(l.Kubelet.Kubeconfig) // With a kubelet, the host counts as a worker.

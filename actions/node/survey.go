@@ -26,6 +26,8 @@ func Survey(ctx context.Context, p engine.Probe) (kube.Layout, error) {
 	// The inventory says what a host is. Whatever its files claim, they do not give a worker the rights of a master.
 	if slices.Contains(groups, "workers") && !slices.Contains(groups, "masters") && !slices.Contains(groups, "etcd") {
 		layout = layout.AsWorker()
+	} else if inrun.IsEtcdHost(p) {
+		layout = layout.AsEtcdHost()
 	}
 	layout.Site.Missing = inrun.Text(p, "missing")
 	return layout, err

@@ -69,10 +69,13 @@ func (a *RenewCerts) selectTargets(ctx context.Context, p engine.Probe, layout k
 		if d.problem != "" {
 			chosen.problems = append(chosen.problems, d.problem)
 		}
+		if d.warning != "" {
+			chosen.warnings = append(chosen.warnings, d.warning)
+		}
 	}
 	caProblems, caWarnings := a.checkCAs(found, examined.PublicKeys, now)
 	chosen.problems = append(chosen.problems, caProblems...)
-	chosen.warnings = caWarnings
+	chosen.warnings = append(chosen.warnings, caWarnings...)
 	return chosen, nil
 }
 
@@ -117,6 +120,7 @@ type decision struct {
 	renew   bool
 	skipped Outcome // why it is not renewed although it needs that; zero otherwise
 	problem string  // why the step must fail, or ""
+	warning string
 }
 
 // decide decides about a certificate, first by its state and then by the names and the validity that the user
@@ -155,8 +159,11 @@ func (a *RenewCerts) decideByVerdict(f kube.Found, state kube.State, v catalog.V
 	// The check reports damage that only a person can mend. It does not keep the other certificates from being renewed.
 	isLeftToPerson := state == kube.OK && (v.Obstacle == catalog.NoSigningKey || v.Obstacle == catalog.Constraint)
 	switch {
-	case a.unsigned[f.Name] != "" && a.External == "fail":
+	case a.unsigned[f.Name] != "" && f.Vital && a.External == "fail":
 		return decision{problem: display.Message("%s needs a new certificate, but %s", f.Name, a.unsigned[f.Name])}
+	case a.unsigned[f.Name] != "" && !f.Vital: // etcd runs without it, so the other certificates do not wait for it.
+		detail := display.Message("%s is not renewed, because %s", f.Name, a.unsigned[f.Name])
+		return decision{skipped: Outcome{Name: f.Name, Result: "external-ca", Detail: detail}, warning: detail}
 	case state == kube.Missing && !f.Optional:
 		return a.decideOnMissing(f, v)
 	case (v.IsFine() || isLeftToPerson) && !isForced:

@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/gate"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -197,5 +198,12 @@ func (o Overview) counts() map[string]int {
 
 // needsPlaybookForEtcd reports whether the host has certificates that only a playbook for etcd renews.
 func (h HostCheck) needsPlaybookForEtcd() bool {
+	isClientDue := func(c certs.Certificate) bool {
+		return c.Name == catalog.APIToEtcd && c.External && c.Verdict().NeedsDates
+	}
+	isOfMember := func(c certs.Certificate) bool { return c.Name == catalog.EtcdServer }
+	if e := h.Expiry; e != nil && (e.EtcdHost || slices.ContainsFunc(e.Certificates, isClientDue) && !slices.ContainsFunc(e.Certificates, isOfMember)) {
+		return true
+	}
 	return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return f.Advised().Runs(advice.SystemdEtcd, advice.ExternalEtcd) })
 }

@@ -138,6 +138,7 @@ const (
 func TestMemberWithTheCAKeySignsForTheOthers(t *testing.T) {
 	t.Parallel()
 	s := newSplitSandbox(t, 10*nodetest.Day)
+	nodetest.Put(t, filepath.Join(s.Dir, "m2/etc/kubernetes/admin.conf"), nodetest.Text(t, filepath.Join(s.Dir, "m1/etc/kubernetes/admin.conf")), 0o600)
 	before := s.KubernetesFiles()
 
 	var found struct {
@@ -160,15 +161,17 @@ func TestMemberWithTheCAKeySignsForTheOthers(t *testing.T) {
 	require.NoFileExists(t, s.PKI("m2", "etcd/ca.key"))
 	require.NotContains(t, s.ends(3, "check"), "m2", "nothing of etcd is due, so its hosts are not read")
 
-	code, _, stderr := clitest.Certbook(t, "rollback", regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(renewal), "--yes", "--run-dir", s.Runs)
+	code, stdout, stderr := clitest.Certbook(t, "rollback", regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(renewal), "--yes", "--run-dir", s.Runs)
 	require.Zero(t, code, stderr)
 	require.Equal(t, before, s.KubernetesFiles())
+	require.NotContains(t, stdout, "renews them again")
 
 	// Anybody can get the certificate of another member. That must not get a host a key for its names.
-	nodetest.Put(t, s.PKI("m2", "etcd/healthcheck-client.crt"), nodetest.Text(t, s.PKI("m3", "etcd/healthcheck-client.crt")), 0o644)
-	s.ends(1, "plan", "external-etcd")
-	s.remove("m2", "etc/kubernetes/pki/etcd/healthcheck-client.*")
-	require.Contains(t, s.ends(1, "plan", "external-etcd"), "another member only signs what etcd's CA has signed before")
+	const refusal = "another member only signs what etcd's CA has signed before"
+	s.remove("m2", "etc/kubernetes/pki/etcd/healthcheck-client.crt")
+	require.Contains(t, s.ends(0, "plan", "external-etcd"), "etcd-healthcheck-client is not renewed, because "+refusal)
+	nodetest.Put(t, s.PKI("m2", "etcd/server.crt"), nodetest.Text(t, s.PKI("m3", "etcd/server.crt")), 0o644)
+	require.Contains(t, s.ends(1, "plan", "external-etcd"), "etcd-server needs a new certificate, but "+refusal)
 }
 
 func TestRenewalSparesAnAPIServerWhoseEtcdHasExpired(t *testing.T) {

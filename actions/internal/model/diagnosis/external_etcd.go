@@ -62,8 +62,8 @@ func (c *cluster) etcdHasExpired() bool {
 	return expired > 0 && others == 0
 }
 
-// stageOfEtcdByHand says when a person has to renew a certificate of an external etcd. The masters only wait for that if
-// no API server could start without it.
+// stageOfEtcdByHand says when a person has to act on an external etcd. The masters only wait for that if no API server
+// could start without it.
 func (c *cluster) stageOfEtcdByHand() stage {
 	if c.etcdHasExpired() {
 		return repairSeparately

@@ -44,6 +44,8 @@ func TestEtcdHostIsNoMaster(t *testing.T) {
 		return h
 	}
 	require.Equal(t, []string{"routine external-etcd"}, routeOf(member("due", codes.CertificateDue)))
-	require.Equal(t, []string{"routine external-etcd", "routine renew"}, routeOf(masterWithEndpoints(), member("due", codes.CertificateDue)))
+	full := member("due", codes.CertificateDue)
+	full.Findings = append(full.Findings, finding(codes.DiskFull, advice.Manual("delete files")))
+	require.Equal(t, []string{"routine renew", "routine external-etcd", "person "}, routeOf(masterWithEndpoints(), full), "the masters do not wait for it")
 	require.Equal(t, []string{"repair external-etcd", "routine renew"}, routeOf(masterWithEndpoints(), member("expired", codes.CertificateExpired)))
 }

@@ -27,11 +27,12 @@ const (
 	updateKubeconfig  // It is a copy of admin.conf.
 	reachAPI          // Other masters or the load balancer are down, and workers cannot report without them.
 	prepareWorkers
-	repairWorkers // A master signs for them, and they report to the API.
-	startFailed   // A kubelet or a component does not start, although the files of its host are right.
-	maintainEtcd  // A renewal of the masters would wait for their client certificate for etcd.
-	maintain      // These things are due, and still work.
-	await         // Something is not running, and no reason is known.
+	repairWorkers      // A master signs for them, and they report to the API.
+	startFailed        // A kubelet or a component does not start, although the files of its host are right.
+	maintainEtcdClient // A renewal of the masters would wait for their client certificate for etcd.
+	maintain           // These things are due, and still work.
+	maintainMembers    // A failure on an etcd host must not keep the masters from being renewed.
+	await              // Something is not running, and no reason is known.
 	byHand
 )
 
@@ -177,6 +178,8 @@ func (p *planner) stageOfObstacle(h Host, f engine.Finding) stage {
 	// A person who takes the steps had better turn swap off first. A repair does not wait for that.
 	hasFailed := rules[f.Code].treatment == failure || f.Code == codes.Swap && h.isDownForSwap() && p.forRepair
 	switch {
+	case h.isEtcdHost():
+		return p.stageOfEtcdByHand()
 	case hasFailed && p.mendsOthersFirst():
 		return startFailed
 	case h.isWorker():
@@ -190,8 +193,10 @@ func stageOfCommand(h Host, f engine.Finding, fix advice.Advice) stage {
 	switch {
 	case isRotation(fix):
 		return mendByRotation
+	case f.OnlyDue && fix.Runs(advice.ExternalEtcd) && h.isEtcdHost():
+		return maintainMembers
 	case f.OnlyDue && fix.Runs(advice.ExternalEtcd):
-		return maintainEtcd
+		return maintainEtcdClient
 	case f.OnlyDue:
 		return maintain
 	case fix.Verb == advice.VerbKubeconfig:
@@ -383,7 +388,7 @@ func automatic(at stage, a advice.Advice) step {
 	switch {
 	case needsPerson(a), at == byHand:
 		return forPerson(at, a)
-	case at == maintain, at == maintainEtcd:
+	case at == maintainEtcdClient, at == maintain, at == maintainMembers:
 		return step{advice.Step{Kind: advice.KindRoutine, Advice: a}, at}
 	}
 	return step{advice.Step{Kind: advice.KindRepair, Advice: a}, at}
