@@ -17,10 +17,10 @@ import (
 
 // These scenarios have an external etcd as kubernetes.io describes it: three members, and the CA's key on the first.
 
-// TestExternalEtcd renews etcd on its own hosts, and brings the master a client certificate for it. It rolls that back,
-// repeats it with restarts, and then renews the master.
+// TestExternalEtcd renews etcd on its own hosts, and brings the masters a client certificate for it. It rolls that back,
+// repeats it with restarts, and then renews the masters.
 func TestExternalEtcd(t *testing.T) {
-	on(t, cluster.Options{Masters: 1, ExternalEtcd: true})
+	on(t, cluster.Options{ExternalEtcd: true})
 	require.NoError(t, lab.ExpireAll(t.Context(), 24*time.Hour))
 	before := pkiFiles(t)
 
