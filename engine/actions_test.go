@@ -286,9 +286,14 @@ func (a *takeAction) Check(_ context.Context, _ engine.Probe) (engine.Result, er
 }
 
 // laterAction ends a play without an error.
-type laterAction struct{}
+type laterAction struct {
+	Open bool `yaml:"open"`
+}
 
-func (laterAction) Check(context.Context, engine.Probe) (engine.Result, error) {
+func (a laterAction) Check(context.Context, engine.Probe) (engine.Result, error) {
+	if a.Open {
+		return engine.Result{}, nil
+	}
 	return engine.Result{Postponed: "a freeze"}, nil
 }
 

@@ -1,13 +1,16 @@
 package engine
 
 import (
+	"reflect"
 	"slices"
 
 	"certbook/engine/internal/hooks"
+	"certbook/engine/language"
 )
 
-// A step with "once" runs on the first host of its play that has not failed, and whose condition is true. This file
-// tells a hook point which host that will be, so that the step does not count as a change of the other hosts.
+// A step with "once" runs on the first host of its play that has not failed, is not held back by a gate, and meets its
+// condition. This file tells a hook point which host that will be, so that the step does not count as a change of the
+// other hosts.
 
 // leavesToOtherHost reports whether a later step has "once", and another host runs it. s is the opener of a hook point.
 // In doubt the answer is false, because a hook must rather run once too often.
@@ -34,7 +37,7 @@ func (s *stepRun) leavesToOtherHost(later *stepRun) bool {
 		if name == s.h.name {
 			break
 		}
-		if later.wouldRunOn(name) {
+		if later.wouldRunOn(name) && !s.mayPostponeAlone(name, later) {
 			return slices.Contains(s.play.Hosts(), name) // A host outside the play of the hook point wakes no hooks.
 		}
 	}
@@ -63,15 +66,100 @@ func (s *stepRun) wouldRunOn(name string) bool {
 	if at < 0 || s.observed.host(name).hasFailed {
 		return false
 	}
-	there := s.newStepRun(s.play, steps[at], s.hosts[name])
-	when := there.bound().when
+	holds, isKnown := s.newStepRun(s.play, steps[at], s.hosts[name]).conditionInAdvance()
+	return holds && isKnown
+}
+
+// conditionInAdvance evaluates the condition of a step of another host, if that is possible before its turn.
+func (s *stepRun) conditionInAdvance() (holds, isKnown bool) {
+	when := s.bound().when
 	if when == nil {
-		return true
+		return true, true
 	}
 	readsResults := len(when.Steps) > 0 || when.AnyStep || when.Remote
 	if readsResults { // That host may not have those results yet.
+		return false, false
+	}
+	holds, err := when.EvalBool(s.values(when))
+	return holds, err == nil
+}
+
+// mayPostponeAlone reports whether a gate may keep another host from a later step, and let this host go on to it.
+// The gates at hook points cannot, because they postpone the whole run.
+func (s *stepRun) mayPostponeAlone(other string, later *stepRun) bool {
+	for _, gate := range s.gates {
+		play := &s.plan.Plays[gate.play]
+		canPostpone := gate.step.spec.Postpones || gate.step.asks()
+		if !canPostpone || !later.isBehind(gate) || !play.hasHost(other) {
+			continue
+		}
+		if play.hasHost(s.h.name) && (gate.step.Once || s.isSameOnBoth(play, gate.step, other)) {
+			continue
+		}
+		for _, item := range gate.step.itemsFor(other) {
+			if s.mayBeClosed(gate, s.newStepRun(play, item, s.hosts[other])) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayBeClosed reports whether a gate has postponed another host, or may do so. there is the gate on that host.
+func (s *stepRun) mayBeClosed(gate plannedGate, there *stepRun) bool {
+	if gate.play < s.playIndex() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.sharedResult(there.h.name, there.step.ID).postponed != ""
+	}
+	holds, isKnown := there.conditionInAdvance()
+	return holds || !isKnown || gate.step.Once // With once, any host of the play may close it.
+}
+
+// isSameOnBoth reports whether a step has the same condition and arguments on this host and on another one.
+func (s *stepRun) isSameOnBoth(play *PlannedPlay, step *PlannedStep, other string) bool {
+	if step.items != nil {
 		return false
 	}
-	holds, err := when.EvalBool(there.values(when))
-	return holds && err == nil
+	for _, e := range step.bound(s.h.name).expressions() {
+		if !s.hasSameValueOnBoth(play, e, other) {
+			return false
+		}
+	}
+	return true
+}
+
+// hasSameValueOnBoth reports whether an expression only reads what this host and another one have in common.
+func (s *stepRun) hasSameValueOnBoth(play *PlannedPlay, e *language.Expression, other string) bool {
+	if e.PerHost() || e.AnyStep || e.Remote {
+		return false
+	}
+	for _, name := range e.Vars {
+		if !reflect.DeepEqual(play.vars[s.h.name].Vars[name], play.vars[other].Vars[name]) {
+			return false
+		}
+	}
+	for step := range s.plan.allSteps {
+		hasOneResult := step.Once && step.written.When == nil
+		if !hasOneResult && slices.Contains(e.Steps, step.documentID) {
+			return false
+		}
+	}
+	return true
+}
+
+// isForeseeableGate reports whether this host can find out by itself if the step will postpone it. It cannot if the
+// step has once, and another host may run it with other arguments.
+func (s *stepRun) isForeseeableGate() bool {
+	if !s.step.spec.Postpones || !s.step.Once {
+		return s.step.spec.Postpones
+	}
+	for _, e := range s.bound().exprs {
+		for _, other := range s.play.Hosts() {
+			if !s.hasSameValueOnBoth(s.play, e, other) {
+				return false
+			}
+		}
+	}
+	return true
 }

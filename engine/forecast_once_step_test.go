@@ -94,3 +94,46 @@ func TestOnceWakesHooksOnlyForItsOwnHost(t *testing.T) {
 		})
 	}
 }
+
+func TestOnceWakesHooksIfAGateMayPostponeItsFirstHostAlone(t *testing.T) {
+	const plays = `plays:
+- {name: early, hosts: masters, steps: [{id: seen, action: look}, %s]}
+- {name: begin, hosts: masters, steps: [{place: before_run}]}
+- name: work
+  hosts: masters
+  steps: [{id: ask, action: look, once: true}, {id: look, action: look}, %s, {id: a, action: set, once: true, with: {key: a}}]
+`
+	const noEarlyGate, noGate = "{id: other, action: look}", "{id: gate, action: look}"
+	gate := func(when string) string { return fmt.Sprintf("{id: gate, action: later, when: %q}", when) }
+	for name, c := range map[string]struct{ early, own, done, want string }{
+		"m1 is postponed":           {noEarlyGate, gate("host.name == 'm1'"), "m1/a", "m2 say notice, m2 set a"},
+		"m1 is postponed again":     {noEarlyGate, gate("host.name == 'm1'"), "m2/a", ""},
+		"a variable postpones m1":   {noEarlyGate, gate("string(vars.own) == 'g'"), "m1/a", "m2 say notice, m2 set a"},
+		"a result may postpone m1":  {noEarlyGate, gate("steps.look.failed"), "m1/a", "m2 say notice"},
+		"m3 is postponed":           {noEarlyGate, gate("host.name == 'm3'"), "m1/a", ""},
+		"the gate is for all hosts": {noEarlyGate, gate("steps.ask.failed"), "m1/a", ""},
+		"the gate has once":         {noEarlyGate, "{id: gate, action: later, once: true, when: steps.look.failed}", "m1/a", ""},
+		"an earlier gate is closed": {gate("host.name == 'm1'"), noEarlyGate, "m1/a", "m2 say notice, m2 set a"},
+		"an earlier gate is open":   {gate("steps.seen.failed"), noEarlyGate, "m1/a", ""},
+		"there is no gate":          {noEarlyGate, noGate, "m1/a", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld()
+			w.keys[c.done] = "done"
+			w.runWithHooks(t, fmt.Sprintf(plays, c.early, c.own), hooksThatSpeak)
+			require.Equal(t, c.want, w.did())
+		})
+	}
+}
+
+func TestGateWithOnceMayBeOpenedByAnotherHost(t *testing.T) {
+	w := newWorld()
+	w.keys["m1/a"] = "done"
+	w.runWithHooks(t, `plays:
+- {name: begin, hosts: masters, steps: [{place: before_run}]}
+- name: work
+  hosts: [m1, m2]
+  steps: [{id: gate, action: later, once: true, with: {open: "${host.name == 'm1'}"}}, {id: a, action: set, with: {key: a}}]
+`, hooksThatSpeak)
+	require.Equal(t, "m2 say notice, m2 set a", w.did())
+}

@@ -145,7 +145,7 @@ func (s *stepRun) lookAhead(ctx context.Context) (ahead placeChange) {
 	defer f.forget()
 	for _, later := range f.later {
 		counts := s.watches(later.step, s.h.name) && !s.leavesToOtherHost(later)
-		if !counts && !later.step.spec.Postpones { // The steps behind a closed gate find that they do not run.
+		if !counts && !later.isForeseeableGate() { // The steps behind a closed gate find that they do not run.
 			continue
 		}
 		isUndecided := f.check(ctx, later) != nil && later.bound().effect == Changes

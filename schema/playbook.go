@@ -54,7 +54,7 @@ type Step struct {
 	When    *Text     `yaml:"when" examples:"[steps.renew.changed]" doc:"an expression; the step is skipped when it is false"`
 	Retry   *Retry    `yaml:"retry" doc:"how a failed step is retried"`
 	Timeout Duration  `yaml:"timeout" default:"10m" doc:"timeout for each attempt; unless you set it, it grows to fit the arguments within, wait and grace, and command_timeout"`
-	Once    bool      `yaml:"once" doc:"run the step on one host of the play only: the first that has not failed and whose condition is true; all hosts see its result"`
+	Once    bool      `yaml:"once" doc:"run the step on one host of the play only: the first that has not failed, is not held back by a gate, and meets its condition; all hosts see its result"`
 	OnError string    `yaml:"on_error" default:"fail" enum:"fail|warn" doc:"what happens if the step fails: fail does what on_failure of the play says; warn undoes what this step did, reports the failure at the end (exit code 3), and continues"`
 
 	Off    string // the reason why an overlay has disabled the step; "" if enabled
