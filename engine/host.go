@@ -77,8 +77,8 @@ type Host interface {
 	// is killed as far as the transport allows.
 	Exec(ctx context.Context, c Command) (Output, error)
 
-	// Dial connects from the machine to address (host:port). If its SSH server forwards no
-	// connections, an error of the connection is only returned by the first Read.
+	// Dial connects from the machine to address (host:port). It returns once the TCP
+	// connection is made, even if the machine's SSH server does not forward connections.
 	Dial(ctx context.Context, address string) (net.Conn, error)
 
 	// ReadSecret returns the whole content of one file, private keys included. Only a

@@ -330,18 +330,3 @@ func TestDoas(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "0\n", string(out.Stdout))
 }
-
-// TestRefusedWithoutForwarding connects to a closed port through a session. Whoever notices that
-// first, a read or a write, says that there is no connection.
-func TestRefusedWithoutForwarding(t *testing.T) {
-	t.Parallel()
-	h := dialled(t, hosttest.SSHD(t, hosttest.SSHDOptions{Config: []string{"AllowTcpForwarding no"}}).Options())
-	conn, err := h.Connect(t.Context(), hosttest.Refusing(t))
-	require.NoError(t, err)
-	defer conn.Close()
-	_, err = conn.Read(make([]byte, 1))
-	require.ErrorIs(t, err, engine.ErrNoConnection)
-	_, err = conn.Write([]byte("hello"))
-	require.ErrorIs(t, err, engine.ErrNoConnection)
-	require.ErrorContains(t, err, "refused")
-}

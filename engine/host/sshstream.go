@@ -1,19 +1,53 @@
 package host
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"sync"
+	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
-// stream connects through a session, for servers that do not allow forwarding.
+// connectedLine matches the line with which a program of stream.sh says that it has connected. The programs are, in
+// this order, the script's own relay, the nc of OpenBSD, the traditional nc, ncat and socat.
+var connectedLine = lazy.Regexp(`certbook: connected$|^Connection to .* succeeded!$|\] \d+ \(.*\) open$|^Ncat: Connected to | N starting data transfer loop`)
+
+// stream connects through a session, for servers that do not allow forwarding. It returns once the host has made the
+// connection, or has failed to. If ctx ends first, so does the session.
 func (r *remote) stream(ctx context.Context, address string) (net.Conn, error) {
+	type attempt struct {
+		conn net.Conn
+		err  error
+	}
+	result := make(chan attempt)
+	go func() { // A server that does not answer blocks each request of a session.
+		conn, err := r.connectInSession(ctx, address)
+		select {
+		case result <- attempt{conn, err}:
+		case <-ctx.Done():
+			if err == nil {
+				conn.Close()
+			}
+		}
+	}()
+	select {
+	case a := <-result:
+		return a.conn, a.err
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// connectInSession starts stream.sh, and waits until it has connected.
+func (r *remote) connectInSession(ctx context.Context, address string) (net.Conn, error) {
 	name, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -26,55 +60,74 @@ func (r *remote) stream(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, r.explain(ctx, fmt.Errorf("open session: %w", err))
 	}
-	stderr := &limitedBuffer{limit: 4 << 10}
-	s.Stderr = stderr
-	c := &streamConn{s: s, address: address, ended: sync.OnceValue(func() error {
-		_ = s.Wait() // Wait returns once all of standard error has arrived.
-		if text, _ := stderr.close(); len(text) > 0 {
-			return noConnection{fmt.Errorf("connect from the host: %.200s", text)}
-		}
-		return io.EOF
-	})}
-	if c.w, err = s.StdinPipe(); err == nil {
-		c.r, err = s.StdoutPipe()
-	}
-	if err == nil {
-		err = s.Start(line)
-	}
+	conn, stderr, err := startStream(s, line, address)
 	if err != nil {
 		s.Close()
 		return nil, fmt.Errorf("connect through a session: %w", r.lostErr(err))
 	}
-	return c, nil
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	err = awaitConnection(stderr)
+	if !stop() {
+		return nil, context.Cause(ctx)
+	}
+	if err != nil {
+		conn.Close()
+		return nil, r.explain(ctx, err)
+	}
+	go io.Copy(io.Discard, stderr) //nolint:errcheck // Output that nobody reads would stall the session.
+	return conn, nil
+}
+
+// startStream starts a command line in a session, and returns its input and output as a connection.
+func startStream(s *ssh.Session, line, address string) (conn *streamConn, stderr io.Reader, err error) {
+	stdin, inErr := s.StdinPipe()
+	stdout, outErr := s.StdoutPipe()
+	stderr, err = s.StderrPipe()
+	if err := errors.Join(inErr, outErr, err); err != nil {
+		return nil, nil, err
+	}
+	if err := s.Start(line); err != nil {
+		return nil, nil, err
+	}
+	received, pipe := io.Pipe()
+	go func() {
+		_, err := io.Copy(pipe, stdout)
+		pipe.CloseWithError(err)
+	}()
+	return &streamConn{s: s, w: stdin, r: received, address: address}, stderr, nil
+}
+
+// awaitConnection reads the standard error of stream.sh until it has connected. Otherwise the error has its last lines.
+func awaitConnection(stderr io.Reader) error {
+	const maxRead, linesShown = 64 << 10, 2
+	var said []string
+	lines := bufio.NewScanner(io.LimitReader(stderr, maxRead))
+	for lines.Scan() {
+		if connectedLine().MatchString(lines.Text()) {
+			return nil
+		}
+		said = append(said, lines.Text())
+	}
+	if len(said) == 0 {
+		return noConnection{display.Errorf("the session has ended before the host had connected")}
+	}
+	reason := strings.Join(said[max(0, len(said)-linesShown):], "; ")
+	return noConnection{fmt.Errorf("connect from the host: %.200s", reason)}
 }
 
 // streamConn is a session used as a net.Conn.
 type streamConn struct {
 	s       *ssh.Session
 	w       io.WriteCloser
-	r       io.Reader
+	r       *io.PipeReader // Closing it ends a Read at once. That of the session would wait for the server.
 	address string
-	ended   func() error // waits for the end, and returns the remote standard error, if there is any, or io.EOF
 }
 
-func (c *streamConn) Read(p []byte) (int, error) {
-	n, err := c.r.Read(p)
-	if errors.Is(err, io.EOF) && n == 0 {
-		err = c.ended()
-	}
-	return n, err
-}
-
-// Write may be the first to notice that the host could not connect.
-func (c *streamConn) Write(p []byte) (int, error) {
-	n, err := c.w.Write(p)
-	if errors.Is(err, io.EOF) {
-		err = c.ended()
-	}
-	return n, err
-}
+func (c *streamConn) Read(p []byte) (int, error)  { return c.r.Read(p) }
+func (c *streamConn) Write(p []byte) (int, error) { return c.w.Write(p) }
 
 func (c *streamConn) Close() error {
+	c.r.Close()
 	c.w.Close()
 	return c.s.Close()
 }

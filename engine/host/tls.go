@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/internal/contract"
 )
 
 // networkTimeout is the time limit of a handshake or request, unless ctx ends earlier.
@@ -78,8 +79,14 @@ func handshakeWith(ctx context.Context, dial dialFunc, s server, curves []tls.Cu
 	default: // Anybody can present a copy of a certificate.
 		err = fmt.Errorf("the server has not proved that it holds the key of its certificate: %w", err)
 	}
-	return nil, handshakeError(address, err)
+	return nil, accepted{handshakeError(address, err)}
 }
+
+// accepted is an error of a server that has accepted the connection.
+type accepted struct{ error }
+
+func (e accepted) Unwrap() error        { return e.error }
+func (e accepted) Is(target error) bool { return target == contract.ErrAccepted }
 
 // noConnection is an error of a server that accepts no connection.
 type noConnection struct{ error }

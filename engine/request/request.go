@@ -91,6 +91,7 @@ func (r Request) Send(ctx context.Context) (resp Response, err error) {
 
 		MaxResponseHeaderBytes: maxHeader,
 	}
+	defer transport.CloseIdleConnections() // Otherwise an attempt to connect would outlive the request.
 	if r.Dial != nil {
 		transport.Proxy = nil
 		transport.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) { return r.Dial(ctx, address) }

@@ -259,11 +259,7 @@ func testDial(t *testing.T, s *suite) {
 	answer, err := io.ReadAll(conn)
 	require.NoError(t, err)
 	require.Contains(t, string(answer), "\r\n\r\nyou want /this")
-	conn, err = s.h.Dial(t.Context(), Refusing(t))
-	if err == nil {
-		defer conn.Close()
-		_, err = io.ReadAll(conn)
-	}
+	_, err = s.h.Dial(t.Context(), Refusing(t))
 	require.ErrorContains(t, err, "refused")
 }
 

@@ -378,13 +378,18 @@ func (f *Fake) Handshake(ctx context.Context, address, serverName string) ([][]b
 	return chain()
 }
 
-// Dial implements engine.Host. It connects from this machine.
+// Dial implements engine.Host. An address of Serve accepts the connection, and closes it. To any other, Dial
+// connects from this machine.
 func (f *Fake) Dial(ctx context.Context, address string) (net.Conn, error) {
 	f.mu.Lock()
-	err := f.enter(ctx, Call{Method: "Dial"})
+	err, isServed := f.enter(ctx, Call{Method: "Dial"}), f.chains[served{address, ""}] != nil
 	f.mu.Unlock()
 	if err != nil {
 		return nil, err
+	}
+	if isServed {
+		client, server := net.Pipe()
+		return client, server.Close()
 	}
 	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }

@@ -35,6 +35,7 @@ func Rejects(ctx context.Context, host engine.Host, server string, pair tls.Cert
 			},
 		},
 	}
+	defer transport.CloseIdleConnections() // Otherwise an attempt to connect would outlive the request.
 	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return false, err
