@@ -217,7 +217,8 @@ type Result struct {
 	// the report may contain them.
 	Public bool
 
-	// Unknown has the outputs that are missing or truncated, by their names in expressions. A step that reads one fails.
+	// Unknown has the outputs that are missing or truncated, by their names in expressions. A step that reads one fails,
+	// unless the output is only omitted.
 	Unknown map[string]language.Unknown
 
 	// Unchanged is set after Apply if it changed nothing after all. The step is then

@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"certbook/engine/internal/hooks"
+	"certbook/engine/language"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // A closed gate holds work back in one of two ways. It postpones (Result.Postponed): the steps that it guards are
@@ -93,11 +95,40 @@ func (s *stepRun) warningsOfSkippedGate() []string {
 	if when == nil || s.step.guarding == notAGate {
 		return nil
 	}
-	if value, err := when.Eval(s.source().values(when)); value != nil || err != nil {
-		return nil
+	env := s.source().values(when)
+	value, err := when.Eval(env)
+	isOmittedOutput := plainOutput().MatchString(when.Text) && len(when.OmittedOutputs(env)) > 0
+	if (value != nil || err != nil) && !isOmittedOutput {
+		return s.warningsOfOmittedOutputs(when)
 	}
 	return []string{display.Message("%s: the condition has no value, so the gate %s is open; if you mean that, write (%s) ?? false; "+
 		"with ?? true, the gate applies instead", when.Pos, s.step.ID, when.Text)}
+}
+
+// plainOutput matches an expression that is nothing but an output of a step.
+var plainOutput = lazy.Regexp(`^\s*steps(\??\.\w+)+\s*$`)
+
+// warningsOfOpenGate returns warnings if the step is a gate that has run, and may only be open for lack of an output.
+func (s *stepRun) warningsOfOpenGate(status Status, res Result) []string {
+	if s.step.guarding == notAGate || status != StatusOK || res.Postponed != "" {
+		return nil
+	}
+	return s.warningsOfOmittedOutputs(s.bound().expressions()...)
+}
+
+// warningsOfOmittedOutputs names the outputs of plug-ins that some expressions of an open gate take for empty.
+func (s *stepRun) warningsOfOmittedOutputs(exprs ...*language.Expression) (warnings []string) {
+	for _, e := range exprs {
+		if e.Static() {
+			continue
+		}
+		for _, name := range e.OmittedOutputs(s.source().values(e)) {
+			warnings = appendNew(warnings, display.Message("%s: the output %s has no value, because the plug-in has not printed it; "+
+				"it counts as empty, and the gate %s is open; give that output a default with ??", e.Pos, name, s.step.ID))
+		}
+	}
+	slices.Sort(warnings)
+	return warnings
 }
 
 // passesGate reports whether the step is a gate that holds nothing back, because of [Runner.PassGates]. Certbook's

@@ -227,6 +227,7 @@ func (s *stepRun) event(e Event) {
 
 // end records how the step has ended: for expressions, for the report, and with the event e for the log.
 func (s *stepRun) end(status Status, e Event, res Result) {
+	res.Warnings = withNew(res.Warnings, s.warningsOfOpenGate(status, res))
 	res, closed := s.applyGate(status, res)
 	result := &stepResult{status: status, tolerated: e.Tolerated, outputs: res.Outputs, noticed: res.Noticed, postponed: closed}
 	result.unknown = res.Unknown

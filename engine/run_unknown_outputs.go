@@ -11,6 +11,9 @@ import (
 
 // This file keeps track of the outputs that are missing or truncated; see [Result.Unknown].
 
+// omittedSuffix makes the key of an output's name with which the log says that a plug-in has not printed that output.
+const omittedSuffix = " is omitted"
+
 // unknownOutputs returns the outputs of a step that expressions must not take for empty.
 func (r *stepResult) unknownOutputs(spec Spec) map[string]language.Unknown {
 	logged, isFromLog := r.outputs.(map[string]any)
@@ -27,12 +30,18 @@ func (r *stepResult) unknownOutputs(spec Spec) map[string]language.Unknown {
 		switch {
 		case hasNoAnswer && isAnswer && r.items == nil:
 			unknown[name] = language.Unknown{Reason: display.Message("its step has failed; test steps.ID.failed first, or let a command succeed with its argument failed_when")}
+		case logged[name+omittedSuffix] == true:
+			unknown[name] = language.Unknown{IsOmitted: true}
 		case isLogged && value == nil && !mayBeNull: // See logUnknownOutputs.
 			unknown[name] = language.Unknown{Reason: display.Message("its step had nothing to do in the run that this one resumes")}
 		}
 	}
 	for _, item := range r.items {
-		maps.Copy(unknown, item.unknownOutputs(spec))
+		for name, ofItem := range item.unknownOutputs(spec) {
+			if soFar, isUnknown := unknown[name]; !isUnknown || soFar.IsOmitted || !ofItem.IsOmitted {
+				unknown[name] = ofItem
+			}
+		}
 	}
 	maps.Copy(unknown, r.unknown)
 	return unknown
@@ -46,16 +55,21 @@ func (r *stepResult) markUnknownOutputs(spec Spec, values map[string]any) {
 	}
 	values[language.UnknownOutputs] = unknown
 	if r.items == nil { // With a default, an expression gets the outputs of the other items.
-		for name := range unknown {
-			delete(values, name)
+		for name, why := range unknown {
+			if !why.IsOmitted {
+				delete(values, name)
+			}
 		}
 	}
 }
 
 // logUnknownOutputs changes the outputs for the log, so that a resumed run does not take an unknown one for empty.
 func logUnknownOutputs(logged map[string]any, unknown map[string]language.Unknown) {
-	for name := range unknown {
-		if _, isLogged := logged[name]; isLogged {
+	for name, why := range unknown {
+		switch _, isLogged := logged[name]; {
+		case isLogged && why.IsOmitted:
+			logged[name+omittedSuffix] = true
+		case isLogged:
 			logged[name] = nil
 		}
 	}

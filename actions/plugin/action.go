@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 
 	"certbook/engine"
 	"certbook/engine/language"
@@ -17,8 +18,9 @@ import (
 type reader struct {
 	*program
 	workspace engine.Workspace
-	arguments reflect.Value // pointer to a struct
-	outputs   reflect.Value // the last ones; invalid if there are none
+	arguments reflect.Value  // pointer to a struct
+	outputs   reflect.Value  // the last ones; invalid if there are none
+	printed   map[string]any // the same, as the plug-in has printed them
 	applied   bool
 }
 
@@ -72,10 +74,26 @@ func (a *reader) Check(ctx context.Context, _ engine.Probe) (engine.Result, erro
 	}
 	if a.outputs.IsValid() {
 		res.Outputs = a.outputs.Elem().Interface()
-	} else if a.outputsType != nil && a.has("apply") && !a.applied {
+	}
+	switch {
+	case a.outputsType == nil:
+	case !a.outputs.IsValid() && a.has("apply") && !a.applied:
 		res.Unknown = a.outputsOfApply()
+	default:
+		res.Unknown = a.omittedOutputs()
 	}
 	return res, nil
+}
+
+// omittedOutputs returns the outputs that the plug-in has left out, or has printed as null.
+func (a *reader) omittedOutputs() map[string]language.Unknown {
+	omitted := map[string]language.Unknown{}
+	for _, output := range schema.Fields(a.outputsType) {
+		if a.printed[output.Name] == nil {
+			omitted[output.Name] = language.Unknown{IsOmitted: true}
+		}
+	}
+	return omitted
 }
 
 // outputsOfApply returns all outputs as unknown, for a step that has had nothing to apply.
@@ -146,6 +164,12 @@ func (a *reader) setOutputs(text []byte) error {
 	a.outputs = reflect.New(a.outputsType)
 	if err := decode(text, a.outputs.Interface()); err != nil {
 		return fmt.Errorf("outputs: %w", err)
+	}
+	var values map[string]any
+	_ = json.Unmarshal(text, &values) // It has just been decoded as an object.
+	a.printed = map[string]any{}
+	for name, value := range values {
+		a.printed[strings.ToLower(name)] = value // The decoder ignores the case of names.
 	}
 	return nil
 }
