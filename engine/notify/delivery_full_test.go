@@ -3,6 +3,7 @@
 package notify
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"html"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -92,4 +94,24 @@ func TestCommandsSurviveMarkdown(t *testing.T) {
 	rendered, err := render.Output()
 	require.NoError(t, err)
 	require.Equal(t, "<pre><code>"+m.Text+"\n</code></pre>\n", html.UnescapeString(string(rendered)))
+}
+
+// TestSlowWebhook has three messages that take 12 seconds each. The last one ends after the first 30 seconds.
+func TestSlowWebhook(t *testing.T) {
+	t.Parallel()
+	var copies atomic.Int32
+	c := config(t, "- webhook: %s", serve(t, func(http.ResponseWriter, *http.Request) {
+		copies.Add(1)
+		time.Sleep(12 * time.Second)
+	}))
+	outbox := t.TempDir()
+	stopped, cancel := context.WithCancel(t.Context())
+	cancel()
+	for n := range 3 {
+		require.Error(t, c.Deliver(stopped, outbox, numbered(n))[0].Err)
+	}
+	for _, result := range c.Deliver(t.Context(), outbox, nil) {
+		require.NoError(t, result.Err)
+	}
+	require.EqualValues(t, 3, copies.Load())
 }

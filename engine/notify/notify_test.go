@@ -23,7 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"
+const signingSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"
 
 var message = Message{
 	APIVersion: "certbook/v1", ID: "20261124T061500Z-3f9a2c", Time: time.Date(2026, 11, 24, 6, 15, 4, 0, time.UTC),
@@ -66,16 +66,16 @@ func server(t *testing.T, codes ...int) (url string, got func() []received) {
 // TestWebhookIsSigned checks the signature with the standard's library, and by its formula.
 func TestWebhookIsSigned(t *testing.T) {
 	url, got := server(t)
-	c := config(t, "- {webhook: %s/in, secret: %s, headers: {Authorization: Bearer x}}", url, secret)
+	c := config(t, "- {webhook: %s/in, secret: %s, headers: {Authorization: Bearer x}}", url, signingSecret)
 	require.Equal(t, []Result{{Channel: "webhook at " + strings.TrimPrefix(url, "http://")}}, c.Send(t.Context(), message))
 	r := got()[0]
 	require.Equal(t, "Bearer x", r.header.Get("Authorization"))
 	require.Equal(t, "application/json", r.header.Get("Content-Type"))
-	receiver, err := standardwebhooks.NewWebhook(secret)
+	receiver, err := standardwebhooks.NewWebhook(signingSecret)
 	require.NoError(t, err)
 	require.NoError(t, receiver.Verify(r.body, r.header))
 
-	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
+	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(signingSecret, "whsec_"))
 	require.NoError(t, err)
 	mac := hmac.New(sha256.New, key)
 	fmt.Fprintf(mac, "%s.%s.%s", message.ID, r.header.Get("webhook-timestamp"), r.body)
@@ -91,7 +91,7 @@ func TestWebhookIsSigned(t *testing.T) {
 // other.
 func TestWebhookTriesAgain(t *testing.T) {
 	url, got := server(t, 503)
-	c := config(t, "- {webhook: %s, secret: %s}", url, secret)
+	c := config(t, "- {webhook: %s, secret: %s}", url, signingSecret)
 	require.NoError(t, c.Send(t.Context(), message)[0].Err)
 	require.Len(t, got(), 2)
 	require.Equal(t, got()[0].header.Get("webhook-id"), got()[1].header.Get("webhook-id"))
@@ -232,9 +232,9 @@ func TestMistakes(t *testing.T) {
 		"- {on: [failed]}":                                    "notify.yaml:1:1: channel 1 needs one of",
 		"- {webhook: 'x.example/T0KEN'}":                      "notify.yaml:3:14: want a URL that begins with https:// or http://",
 		"- {webhook: https://x, secret: T0KEN}":               "notify.yaml:3:32: want whsec_ and at least 24 bytes in base64",
-		"- {webhook: https://x, secret: " + secret[6:] + "}":  "notify.yaml:3:32: want whsec_",
-		"- {webhook: https://x, secret: " + secret[:30] + "}": "notify.yaml:3:32: want whsec_",
-		"- {webhook: https://x, secret: " + secret + "$}":     "notify.yaml:3:32: want whsec_",
+		"- {webhook: https://x, secret: " + signingSecret[6:] + "}":  "notify.yaml:3:32: want whsec_",
+		"- {webhook: https://x, secret: " + signingSecret[:30] + "}": "notify.yaml:3:32: want whsec_",
+		"- {webhook: https://x, secret: " + signingSecret + "$}":     "notify.yaml:3:32: want whsec_",
 		"- {webhook: https://x, on: [never]}":                 "notify.yaml:3:29: want one of renewed, failed, due, findings",
 		"- {webhook: https://x, body: {a: '${vars.token}'}}":  "no such field; known are about, id, machine, name, severity, text, time, title, until",
 		"- {command: []}":                                     "channel 1 has an empty list",

@@ -23,8 +23,8 @@ import (
 const maxWaiting = 10
 
 // Deliver is Send for messages that must arrive. Each stays in the directory outbox until its
-// channel has taken it, and those that are still there are sent first, within 30 seconds of their
-// own. m may be nil. There is a result for each message and channel.
+// channel has taken it, and those that are still there are sent first. Each has 30 seconds, but none
+// of those is begun after the first 30. m may be nil. There is a result for each message and channel.
 func (c *Config) Deliver(ctx context.Context, outbox string, m *Message) []Result {
 	results := make([][]Result, len(c.Channels))
 	var wg sync.WaitGroup
@@ -73,8 +73,7 @@ func (c *Channel) deliver(ctx context.Context, dir string, m *Message) (results 
 		file = filepath.Join(dir, time.Now().UTC().Format("20060102T150405.000000000")+".json")
 		lost = keep(file, m)
 	}
-	earlier, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
+	began := time.Now()
 	for i, entry := range waiting {
 		name := filepath.Join(dir, entry.Name())
 		old := Message{Cluster: new(json.RawMessage)}
@@ -84,15 +83,13 @@ func (c *Channel) deliver(ctx context.Context, dir string, m *Message) (results 
 			continue
 		}
 		old.Text += "\n\nThis message is from " + old.Time.UTC().Format("2 Jan 2006, 15:04 UTC") + "; it could not be delivered earlier."
-		if earlier.Err() == nil {
-			results = append(results, c.sendKept(earlier, name, old))
+		if ctx.Err() == nil && time.Since(began) < limit {
+			results = append(results, c.sendKept(ctx, name, old))
 		}
 	}
 	if file == "" {
 		return results
 	}
-	ctx, cancel = context.WithTimeout(ctx, limit)
-	defer cancel()
 	r := c.sendKept(ctx, file, *m)
 	if r.Err != nil && lost != nil {
 		r.Err = fmt.Errorf("%w, and it cannot be kept for later: %w", r.Err, lost)
@@ -110,6 +107,8 @@ func keep(file string, m *Message) error {
 
 // sendKept sends a message, and removes its file if it has arrived.
 func (c *Channel) sendKept(ctx context.Context, file string, m Message) Result {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	err := c.send(ctx, m)
 	if err == nil {
 		_ = os.Remove(file) // at worst it arrives twice, with the same ID

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	"slices"
 	"strconv"
@@ -17,14 +18,13 @@ import (
 	"certbook/engine/language"
 	"certbook/engine/request"
 	"certbook/schema"
-	"certbook/schema/display"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 	"gopkg.in/yaml.v3"
 )
 
-// post delivers a message to a webhook, and tries again if the server could not take it, but no
-// sooner than it asks.
+// post delivers a message to a webhook, and tries again if the server has not got it or could not
+// take it, but no sooner than it asks.
 func (c *Channel) post(ctx context.Context, m Message, body []byte) error {
 	if c.Body.Node != nil {
 		var err error
@@ -35,7 +35,7 @@ func (c *Channel) post(ctx context.Context, m Message, body []byte) error {
 	for pause := time.Second; ; pause *= 3 {
 		resp, err := c.try(ctx, m, body)
 		wait := max(pause, resp.RetryAfter)
-		if end, limited := ctx.Deadline(); err == nil || !again(resp.Status, pause) || limited && time.Until(end) < wait {
+		if end, limited := ctx.Deadline(); err == nil || !again(resp, pause) || limited && time.Until(end) < wait {
 			return err
 		}
 		select {
@@ -46,36 +46,61 @@ func (c *Channel) post(ctx context.Context, m Message, body []byte) error {
 	}
 }
 
-// again reports whether to try again after this pause. The status is 0 without a response.
-func again(status int, pause time.Duration) bool {
-	if status == http.StatusTooManyRequests { // which passes
+// again reports whether to try again after this pause. A server that has got the message, and has not answered, may
+// have passed it on already.
+func again(resp request.Response, pause time.Duration) bool {
+	if resp.Status == http.StatusTooManyRequests { // which passes
 		return pause < limit
 	}
-	return pause < 5*time.Second && (status == 0 || status == http.StatusRequestTimeout || status/100 == 5)
+	return pause < 5*time.Second && (!resp.Sent || resp.Status == http.StatusRequestTimeout || resp.Status/100 == 5)
 }
 
 // try sends one request. The error is nil if the server has taken the message.
 func (c *Channel) try(ctx context.Context, m Message, body []byte) (request.Response, error) {
-	req := request.Request{Method: http.MethodPost, URL: c.Webhook.Value, Header: http.Header{}, Body: body, Within: request.Limit}
+	req := request.Request{Method: http.MethodPost, URL: c.Webhook.Value, Header: http.Header{}, Body: body, Within: limit}
 	for name, value := range c.Headers {
 		req.Header.Set(name, value.Value)
 	}
 	if err := c.sign(req.Header, m.ID, time.Now(), body); err != nil {
 		return request.Response{}, err
 	}
-	resp, err := req.Send(ctx)
-	if err != nil {
-		return request.Response{}, err
-	}
-	if resp.Status/100 != 2 {
+	resp, err := sendUnlessUnreachable(ctx, req)
+	switch {
+	case resp.Status/100 == 2: // The status counts even if the rest of the answer is lost.
+		if why, isRefused := refusal(resp.Body); isRefused {
+			return resp, fmt.Errorf("the server has not taken it: %q", c.excerpt(why))
+		}
+		return resp, nil
+	case resp.Status != 0:
+		if why := c.excerpt(string(resp.Body)); why != "" {
+			return resp, fmt.Errorf("%w: %q", request.StatusError(resp.Status), why)
+		}
 		return resp, request.StatusError(resp.Status)
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return resp, fmt.Errorf("no response within %s", limit)
 	}
-	return resp, refusal(resp.Body)
+	if text := c.secrets().maskLong(err.Error()); text != err.Error() { // The error quotes an answer that is not HTTP.
+		return resp, errors.New(text)
+	}
+	return resp, err
 }
 
-// refusal returns an error for the answers of services that have the status 200 whatever happens:
+// connectLimit is how long a webhook may take to accept a connection. The rest of its time is left for other attempts.
+var connectLimit = request.Limit
+
+// sendUnlessUnreachable sends a request, but gives up early if no connection is made.
+func sendUnlessUnreachable(ctx context.Context, req request.Request) (request.Response, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timer := time.AfterFunc(connectLimit, func() { cancel(fmt.Errorf("no connection within %s", connectLimit)) })
+	defer timer.Stop()
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { timer.Stop() }}
+	return req.Send(httptrace.WithClientTrace(ctx, trace))
+}
+
+// refusal returns the reason in the answers of services that have the status 200 whatever happens:
 // the connectors of Teams, Slack's Web API, DingTalk and WeCom.
-func refusal(body []byte) error {
+func refusal(body []byte) (why string, isRefused bool) {
 	answer := struct {
 		OK      bool        `json:"ok"`
 		Error   string      `json:"error"`
@@ -86,16 +111,13 @@ func refusal(body []byte) error {
 	switch {
 	case isOfTeams:
 		why, _, _ = strings.Cut(why, " with ContextId")
+		return why, true
 	case json.Unmarshal(body, &answer) != nil:
-		return nil
+		return "", false
 	case answer.Code != "0":
-		why = fmt.Sprintf("errcode %s: %s", answer.Code, answer.Message)
-	case !answer.OK:
-		why = answer.Error
-	default:
-		return nil
+		return fmt.Sprintf("errcode %s: %s", answer.Code, answer.Message), true
 	}
-	return fmt.Errorf("the server has not taken it: %q", display.Short(why, 100))
+	return answer.Error, !answer.OK
 }
 
 // sign adds the headers of Standard Webhooks.
