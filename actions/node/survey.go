@@ -88,7 +88,11 @@ func KubeFiles(files []engine.File) []kube.File {
 // Poll calls try at an interval until it returns true, fails, or ctx ends. In the last case
 // the error says what try last returned as missing.
 func Poll(ctx context.Context, every time.Duration, try func(context.Context) (done bool, missing string, err error)) error {
-	began := time.Now()
+	return PollSince(ctx, time.Now(), every, try)
+}
+
+// PollSince is [Poll] for a wait that has begun earlier. Its error counts the time from then.
+func PollSince(ctx context.Context, began time.Time, every time.Duration, try func(context.Context) (done bool, missing string, err error)) error {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
 	missing := ""

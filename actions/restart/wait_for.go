@@ -1,12 +1,14 @@
 package restart
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
 	"strings"
+	"time"
 
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/model/refusal"
@@ -23,8 +25,17 @@ type WaitFor struct {
 	Argv   []string        `yaml:"argv" subject:"true" command:"true" examples:"[[systemctl, is-active, haproxy]]" doc:"a command that must exit with 0 on the host; it runs repeatedly, and must change nothing"`
 	Within schema.Duration `yaml:"within" default:"3m" waits:"1" doc:"how long to wait"`
 
-	succeeded bool // Argv has
+	askedAt   time.Time // Check has asked at this time, which begins the wait.
+	succeeded bool      // Apply has seen a success, so the wait is over.
 }
+
+const (
+	// handshakeLimit is how long Check waits for a port. A server that only listens takes all of that time.
+	handshakeLimit = 2 * time.Second
+
+	// connectLimit is how long one attempt to connect may take. The kernel repeats a dropped packet ever more rarely.
+	connectLimit = 10 * time.Second
+)
 
 // WaitForSpec describes the action wait-for.
 func WaitForSpec() engine.Spec {
@@ -38,7 +49,11 @@ func WaitForSpec() engine.Spec {
 		Summary:  "wait until a port accepts connections, a URL answers, or a program succeeds",
 		Doc: `Tries from the host itself, or from the machine that the step names with on, several
 times a second. Use it for your own programs, such as a load balancer; wait-ready
-covers the control plane. A plan does not run the program.`,
+covers the control plane. The first success ends the wait. A port is open once it
+has accepted a TCP connection. A plan does not run the program.
+
+One run of the program that hangs uses up the whole wait, so give it a time limit of
+its own, as in argv: [curl, -fsS, -m, "5", "http://127.0.0.1:8080/ready"].`,
 		Example: `- id: balancer
   action: wait-for
   with: {port: "10.0.0.10:6443", within: 1m}`,
@@ -95,16 +110,27 @@ func (a *WaitFor) Rehearse(ctx context.Context, p engine.Probe) error {
 
 // Check implements engine.Action.
 func (a *WaitFor) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	if len(a.Argv) > 0 {
-		if !a.succeeded {
-			res.Changes = []engine.Change{{
-				Subject: engine.Command{Argv: a.Argv}.Line(),
-				From:    "not tried", To: "successful", Why: "a plan does not run it",
-			}}
-		}
+	if a.succeeded { // Behind a load balancer, another request may reach a server that is not ready yet.
 		return res, nil
 	}
-	if problem := a.problem(ctx, p); problem != "" {
+	if len(a.Argv) > 0 {
+		res.Changes = []engine.Change{{
+			Subject: engine.Command{Argv: a.Argv}.Line(),
+			From:    "not tried", To: "successful", Why: "a plan does not run it",
+		}}
+		return res, nil
+	}
+	a.askedAt = time.Now()
+	if a.Within > 0 { // Even a step without time to wait asks once.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, a.Within.Std())
+		defer cancel()
+	}
+	ask := a.shakeHands
+	if a.URL != "" {
+		ask = a.askURL
+	}
+	if problem := ask(ctx, p); problem != "" {
 		res.Changes = []engine.Change{{Subject: a.Port + a.URL, From: problem, To: "answers", Why: "does not answer yet"}}
 	}
 	return res, nil
@@ -112,38 +138,74 @@ func (a *WaitFor) Check(ctx context.Context, p engine.Probe) (res engine.Result,
 
 // Apply implements engine.Applier.
 func (a *WaitFor) Apply(ctx context.Context, h engine.Host) error {
-	ctx, cancel := context.WithTimeout(ctx, a.Within.Std())
+	began := cmp.Or(a.askedAt, time.Now())
+	a.askedAt = time.Time{}
+	ctx, cancel := context.WithDeadline(ctx, began.Add(a.Within.Std()))
 	defer cancel()
-	err := node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
-		problem := a.problem(ctx, h)
-		if address, err := url.Parse(a.URL); err == nil && a.URL != "" && problem != "" {
-			problem = address.Redacted() + ": " + problem
-		}
+	err := node.PollSince(ctx, began, node.PollInterval, func(ctx context.Context) (bool, string, error) {
+		problem := a.try(ctx, h)
 		return problem == "", problem, nil
 	})
 	a.succeeded = err == nil
 	return err
 }
 
-func (a *WaitFor) problem(ctx context.Context, p engine.Probe) string {
-	if len(a.Argv) > 0 {
-		if _, err := p.Query(ctx, engine.Command{Argv: a.Argv, Confined: true}); err != nil {
+// try makes one attempt, and returns what is wrong, or "".
+func (a *WaitFor) try(ctx context.Context, h engine.Host) string {
+	switch {
+	case len(a.Argv) > 0:
+		if _, err := h.Query(ctx, engine.Command{Argv: a.Argv, Confined: true}); err != nil {
 			return err.Error()
 		}
 		return ""
+	case a.Port != "":
+		return a.connect(ctx, h)
 	}
-	if a.URL != "" {
-		switch r, err := p.Get(ctx, a.URL); {
-		case err != nil:
-			return err.Error()
-		case r.Status >= 400:
-			return fmt.Sprintf("status %d: %s", r.Status, node.FirstWords(r.Body))
-		}
-		return ""
+	problem := a.askURL(ctx, h)
+	if address, err := url.Parse(a.URL); err == nil && problem != "" {
+		return address.Redacted() + ": " + problem
 	}
-	// Whether it speaks TLS does not matter.
-	if _, err := p.Handshake(ctx, a.Port, ""); errors.Is(err, engine.ErrNoConnection) || err != nil && ctx.Err() != nil {
+	return problem
+}
+
+// askURL returns why the URL is not ready, or "".
+func (a *WaitFor) askURL(ctx context.Context, p engine.Probe) string {
+	switch r, err := p.Get(ctx, a.URL); {
+	case err != nil:
+		return describeSilence(err)
+	case r.Status >= 400:
+		return fmt.Sprintf("status %d: %s", r.Status, node.FirstWords(r.Body))
+	}
+	return ""
+}
+
+// shakeHands returns why the port is not open, or "". A Probe can only connect for a handshake, but it does not
+// matter whether the server speaks TLS, or speaks at all.
+func (a *WaitFor) shakeHands(ctx context.Context, p engine.Probe) string {
+	ctx, cancel := context.WithTimeout(ctx, handshakeLimit)
+	defer cancel()
+	if _, err := p.Handshake(ctx, a.Port, ""); err != nil && !errors.Is(err, contract.ErrAccepted) {
 		return err.Error()
 	}
 	return ""
+}
+
+// connect returns why the port is not open, or "".
+func (a *WaitFor) connect(ctx context.Context, h engine.Host) string {
+	ctx, cancel := context.WithTimeout(ctx, connectLimit)
+	defer cancel()
+	conn, err := h.Dial(ctx, a.Port)
+	if err != nil {
+		return a.Port + ": " + describeSilence(err)
+	}
+	_ = conn.Close() // Nothing was sent.
+	return ""
+}
+
+// describeSilence returns the text of an error, in plain words if the time is up.
+func describeSilence(err error) string {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "no answer"
+	}
+	return err.Error()
 }

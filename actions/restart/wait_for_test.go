@@ -3,6 +3,7 @@ package restart
 import (
 	"context"
 	"errors"
+	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -10,6 +11,8 @@ import (
 
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
+	"certbook/engine/host/hosttest"
+	"certbook/internal/contract"
 	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
@@ -18,9 +21,9 @@ import (
 func TestWaitFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.NewNode(t)
-		port := &WaitFor{Port: "127.0.0.1:8443", Within: schema.Duration(time.Minute)}
+		port := &WaitFor{Port: hosttest.Refusing(t), Within: schema.Duration(time.Minute)}
 		require.ErrorContains(t, port.Apply(t.Context(), n), "(waited 1m0s)")
-		time.AfterFunc(10*time.Second, func() { n.Serve("127.0.0.1:8443", func() ([][]byte, error) { return nil, errors.New("not TLS") }) })
+		time.AfterFunc(10*time.Second, func() { n.Serve(port.Port, func() ([][]byte, error) { return nil, errors.New("not TLS") }) })
 		nodetest.RunStep(t, port, n)
 
 		url := &WaitFor{URL: "http://127.0.0.1:8080/ready", Within: schema.Duration(time.Minute)}
@@ -45,5 +48,72 @@ func TestWaitFor(t *testing.T) {
 		require.ErrorContains(t, program.Apply(t.Context(), n), "starting")
 		time.AfterFunc(10*time.Second, func() { ready.Store(true) })
 		nodetest.RunStep(t, program, n)
+	})
+}
+
+// TestWaitIsOverAfterASuccess has a load balancer whose two servers take turns. Only one of them is ready.
+func TestWaitIsOverAfterASuccess(t *testing.T) {
+	const url, within = "http://127.0.0.1:8080/ready", schema.Duration(time.Minute)
+	for name, wait := range map[string]engine.Applier{
+		"wait-for":   &WaitFor{URL: url, Within: within},
+		"wait-ready": &WaitReady{URLs: []string{url}, Within: within},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, requests := nodetest.NewNode(t), 0
+			n.Answer(url, func() (engine.Response, error) {
+				requests++
+				return engine.Response{Status: []int{200, 503}[requests%2]}, nil
+			})
+			nodetest.RunStep(t, wait, n)
+			require.Equal(t, 2, requests)
+		})
+	}
+}
+
+// silentHost is a host whose requests get no answer.
+type silentHost struct {
+	engine.Host
+	handshakeErr error // A handshake ends with this error when its time is up.
+}
+
+func (h silentHost) Handshake(ctx context.Context, _, _ string) ([][]byte, error) {
+	<-ctx.Done()
+	return nil, h.handshakeErr
+}
+
+func (silentHost) Dial(ctx context.Context, _ string) (net.Conn, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func (silentHost) Get(ctx context.Context, _ string) (engine.Response, error) {
+	<-ctx.Done()
+	return engine.Response{}, ctx.Err()
+}
+
+func TestPortIsOnlyOpenAfterAConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for handshakeErr, isOpen := range map[error]bool{
+			contract.ErrAccepted: true, engine.ErrNoConnection: false, errors.New("the connection was lost"): false,
+		} {
+			wait := &WaitFor{Port: "127.0.0.1:5140", Within: schema.Duration(time.Second)}
+			res, err := wait.Check(t.Context(), silentHost{handshakeErr: handshakeErr})
+			require.NoError(t, err)
+			require.Equal(t, isOpen, len(res.Changes) == 0, handshakeErr)
+		}
+	})
+}
+
+func TestWithinIncludesTheFirstAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const within = 5 * time.Second
+		for _, wait := range []*WaitFor{{Port: "127.0.0.1:6443"}, {URL: "http://127.0.0.1:6443"}} {
+			wait.Within = schema.Duration(within)
+			host, began := silentHost{handshakeErr: engine.ErrNoConnection}, time.Now()
+			_, err := wait.Check(t.Context(), host)
+			require.NoError(t, err)
+			require.ErrorContains(t, wait.Apply(t.Context(), host), "127.0.0.1:6443: no answer (waited 5s)")
+			require.Equal(t, within, time.Since(began))
+		}
 	})
 }

@@ -25,6 +25,7 @@ type WaitReady struct {
 	Alone      bool            `yaml:"alone" doc:"the run covers only this node: if its etcd is waiting for other members, report that without waiting"`
 
 	missesOthers bool
+	succeeded    bool // Apply has seen each target healthy, so the wait is over.
 }
 
 // waited is what WaitReady has found.
@@ -91,6 +92,9 @@ func (a *WaitReady) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		findings := clusterview.AwaitedMasters(ctx, p, layout)
 		return engine.Result{Outputs: waited{MissesOthers: true}, Findings: findings, Unchanged: true}, nil
 	}
+	if a.succeeded { // Behind a load balancer, another request may reach a server that is not ready yet.
+		return engine.Result{Outputs: waited{}}, nil
+	}
 	targets, err := a.targets(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
@@ -144,6 +148,7 @@ func (a *WaitReady) Apply(ctx context.Context, h engine.Host) error {
 			return fmt.Errorf("%s is not healthy: %w", t.name, err)
 		}
 	}
+	a.succeeded = true
 	return nil
 }
 

@@ -19,6 +19,8 @@ import (
 type verifyEtcd struct {
 	Process bool            `yaml:"process" default:"true" doc:"the unit must also be newer than ca.pem, which it reads only once"`
 	Within  schema.Duration `yaml:"within" default:"3m" waits:"1" doc:"how long to wait"`
+
+	proof *engine.Result // Apply has got this result, so the wait is over.
 }
 
 // VerifySpec describes the action verify-etcd-certs.
@@ -41,6 +43,9 @@ var _ engine.Applier = (*verifyEtcd)(nil)
 
 // Check implements engine.Action.
 func (a *verifyEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	if a.proof != nil {
+		return *a.proof, nil
+	}
 	layout, now, err := node.SurveyNow(ctx, p)
 	if err != nil {
 		return res, err
@@ -85,6 +90,9 @@ func (a *verifyEtcd) Apply(ctx context.Context, h engine.Host) error {
 		res, err := a.Check(ctx, h)
 		if len(res.Changes) > 0 {
 			return false, res.Changes[0].From, err
+		}
+		if err == nil {
+			a.proof = &res
 		}
 		return err == nil, "", err
 	})
