@@ -140,6 +140,7 @@ func (s *stepRun) describeByArguments(report *StepReport) {
 		report.Subject = commandLineOf(s.step.args["argv"])
 		return
 	}
+	report.Subject = descriptionOf(action).Subject
 	arguments := reflect.Indirect(reflect.ValueOf(argumentsOf(action)))
 	if arguments.Kind() != reflect.Struct {
 		return

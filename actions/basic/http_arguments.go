@@ -3,6 +3,8 @@ package basic
 import (
 	"fmt"
 	"maps"
+	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -33,6 +35,22 @@ func (c call) checkCanBeSent() error {
 	}
 	return lookup.CheckURL("url", c.URL)
 }
+
+// isToLoopback reports whether the URL names the machine that sends the request.
+func (c call) isToLoopback() bool {
+	address, err := url.Parse(c.URL)
+	if err != nil {
+		return false
+	}
+	name := strings.TrimSuffix(strings.ToLower(address.Hostname()), ".")
+	if ip, err := netip.ParseAddr(name); err == nil {
+		return ip.IsLoopback() || ip.Unmap().IsUnspecified()
+	}
+	return slices.Contains(loopbackNames, name) || strings.HasSuffix(name, ".localhost")
+}
+
+// loopbackNames are the usual names of loopback addresses in /etc/hosts. A URL such as http://:8080 has no name.
+var loopbackNames = []string{"", "localhost", "localhost.localdomain", "localhost4", "localhost6", "ip6-localhost", "ip6-loopback"}
 
 func checkStatus(codes []int) error {
 	for _, code := range codes {

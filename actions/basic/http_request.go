@@ -19,6 +19,7 @@ import (
 	"certbook/engine/request"
 	"certbook/internal/contract"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // HTTPRequest sends an HTTP request from the controller, or from the machine in on.
@@ -74,14 +75,17 @@ URL. Redirects are not followed, and a proxy is taken from the controller's
 environment (HTTPS_PROXY).
 
 If only another host can reach the server, name that host with on. The request then
-goes through the SSH connection to that host, without a proxy.
+goes through the SSH connection to that host, without a proxy. Without on, an
+address such as 127.0.0.1 is that of the controller.
 
 Secret variables are allowed in url, headers, body and undo.
 
 If the server cannot be reached or returns an unexpected status, the step fails; use
 retry to try again, and on_error: warn if the renewal must not depend on it. A
 rollback cannot undo a request, and the run then needs manual attention, unless the
-step has undo or harmless. GET and HEAD need neither.`,
+step has undo or harmless. GET and HEAD need neither.
+
+A step's retry keeps to its own delay, and ignores the header Retry-After.`,
 		Example: `- id: tell
   action: http-request
   with:
@@ -145,7 +149,7 @@ func (a *HTTPRequest) Check(context.Context, engine.Probe) (engine.Result, error
 	if a.result != nil {
 		return engine.Result{Outputs: *a.result, Unknown: a.unknown, Public: a.LogOutput && len(a.result.Body) <= maxLogged, Warnings: a.warnings()}, nil
 	}
-	res := engine.Result{Changes: []engine.Change{{Subject: a.String(), To: "sent"}}, Warnings: a.warnings()}
+	res := engine.Result{Changes: []engine.Change{{Subject: a.String(), To: "sent", Why: a.whereFrom()}}, Warnings: a.warnings()}
 	if a.CA != "" {
 		res.Controller = controller.Abs(a.CA)
 	}
@@ -153,6 +157,14 @@ func (a *HTTPRequest) Check(context.Context, engine.Probe) (engine.Result, error
 		return engine.Result{Controller: res.Controller}, refusal.Of(err, res.Controller)
 	}
 	return res, nil
+}
+
+// whereFrom says that the request is sent from the controller, if its URL could be taken for one of the host.
+func (a *HTTPRequest) whereFrom() string {
+	if a.elsewhere || !a.isToLoopback() {
+		return ""
+	}
+	return display.Message("from the controller, not from the host")
 }
 
 // roots returns the CAs of the server, nil for those of the system.
@@ -192,6 +204,9 @@ func (a *HTTPRequest) Apply(ctx context.Context, h engine.Host) error {
 func (a *HTTPRequest) Describe() (description contract.Description) {
 	if a.LogOutput {
 		description.Printed = a.answer
+	}
+	if from := a.whereFrom(); from != "" {
+		description.Subject = display.Message("%s (%s)", a.String(), from)
 	}
 	if a.Undo != nil {
 		description.Undo = a.Undo.String()

@@ -60,7 +60,7 @@ func TestHTTPRequest(t *testing.T) {
 	a.Body = value(t, `{text: "it's \"m1\"", count: 3, list: [true, null]}`)
 	res, err := a.Check(t.Context(), f)
 	require.NoError(t, err)
-	require.Equal(t, []engine.Change{{Subject: "POST " + s.Listener.Addr().String(), To: "sent"}}, res.Changes, "the URL is secret")
+	require.Equal(t, []engine.Change{{Subject: "POST " + s.Listener.Addr().String(), To: "sent", Why: "from the controller, not from the host"}}, res.Changes, "the URL is secret")
 	require.Empty(t, s.got, "a plan sends nothing")
 
 	res = nodetest.RunStep(t, a, f)

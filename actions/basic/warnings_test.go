@@ -1,7 +1,10 @@
 package basic
 
 import (
+	"strings"
 	"testing"
+
+	"certbook/engine"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -135,5 +138,23 @@ func TestStepsOnTheControllerThatChooseNoKubeconfigAreNamed(t *testing.T) {
 		step := "action: run-command\nwith: {" + with + "}"
 		assertWarning(t, compileSteps(t, "masters", echo, step+"\non: controller").KubeconfigWarnings(), want, with)
 		assert.Empty(t, compileSteps(t, "masters", echo, step).KubeconfigWarnings(), with)
+	}
+}
+
+func TestPlanSaysThatALoopbackRequestIsSentFromTheController(t *testing.T) {
+	const said = "from the controller"
+	for address, isLoopback := range map[string]bool{
+		"127.0.0.1:8080": true, "127.9.9.9": true, "[::1]:80": true, "[::ffff:127.0.0.1]": true, "0.0.0.0:80": true,
+		"LocalHost.:80": true, "app.localhost": true, "user:pw@localhost": true,
+		"10.0.0.1": false, "localhost.example.net": false, "127.0.0.1.example.net": false,
+	} {
+		for _, on := range []string{"", "m1"} {
+			request := HTTPRequestSpec().New(engine.Workspace{On: on}).(*HTTPRequest)
+			request.URL, request.Method = "http://"+address+"/healthz", "GET"
+			res, err := request.Check(t.Context(), nil)
+			require.NoError(t, err)
+			assert.Equal(t, isLoopback && on == "", strings.Contains(res.Changes[0].Why, said), "%s on %q", address, on)
+			assert.Equal(t, isLoopback && on == "", strings.Contains(request.Describe().Subject, said), "%s on %q", address, on)
+		}
 	}
 }

@@ -81,6 +81,9 @@ type Description struct {
 	// however the step ends.
 	Printed string
 
+	// Subject is what a plan shows if it cannot know whether the step will run. See also the tag subject of arguments.
+	Subject string
+
 	// Undo is the command or request of Revert, for the plan of a rollback.
 	Undo string
 
