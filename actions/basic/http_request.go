@@ -206,7 +206,7 @@ func (a *HTTPRequest) Describe() (description contract.Description) {
 		description.Printed = a.answer
 	}
 	if from := a.whereFrom(); from != "" {
-		description.Subject = display.Message("%s (%s)", a.String(), from)
+		description.Subject = a.String() + " (" + from + ")"
 	}
 	if a.Undo != nil {
 		description.Undo = a.Undo.String()
