@@ -16,9 +16,14 @@ import (
 	"certbook/schema/lazy"
 )
 
-// connectedLine matches the line with which a program of stream.sh says that it has connected. The programs are, in
-// this order, the script's own relay, the nc of OpenBSD, the traditional nc, ncat and socat.
-var connectedLine = lazy.Regexp(`certbook: connected$|^Connection to .* succeeded!$|\] \d+ \(.*\) open$|^Ncat: Connected to | N starting data transfer loop`)
+// connectedLine matches the line with which a program of stream.sh says that it has connected.
+var connectedLine = lazy.Regexp(strings.Join([]string{
+	`certbook: connected$`,           // bash, and the nc of BusyBox
+	`^Connection to .* succeeded!$`,  // the nc of OpenBSD
+	`\] \d+ \(.*\) open$`,            // the traditional nc
+	`^Ncat: Connected to `,           // ncat
+	` N starting data transfer loop`, // socat
+}, "|"))
 
 // stream connects through a session, for servers that do not allow forwarding. It returns once the host has made the
 // connection, or has failed to. If ctx ends first, so does the session.
