@@ -228,20 +228,20 @@ func TestMail(t *testing.T) {
 
 func TestMistakes(t *testing.T) {
 	for text, want := range map[string]string{
-		"- {webhook: https://x, command: [/x]}":               "notify.yaml:1:1: channel 1 needs one of webhook, command and mail",
-		"- {on: [failed]}":                                    "notify.yaml:1:1: channel 1 needs one of",
-		"- {webhook: 'x.example/T0KEN'}":                      "notify.yaml:3:14: want a URL that begins with https:// or http://",
-		"- {webhook: https://x, secret: T0KEN}":               "notify.yaml:3:32: want whsec_ and at least 24 bytes in base64",
+		"- {webhook: https://x, command: [/x]}":                      "notify.yaml:1:1: channel 1 needs one of webhook, command and mail",
+		"- {on: [failed]}":                                           "notify.yaml:1:1: channel 1 needs one of",
+		"- {webhook: 'x.example/T0KEN'}":                             "notify.yaml:3:14: want a URL that begins with https:// or http://",
+		"- {webhook: https://x, secret: T0KEN}":                      "notify.yaml:3:32: want whsec_ and at least 24 bytes in base64",
 		"- {webhook: https://x, secret: " + signingSecret[6:] + "}":  "notify.yaml:3:32: want whsec_",
 		"- {webhook: https://x, secret: " + signingSecret[:30] + "}": "notify.yaml:3:32: want whsec_",
 		"- {webhook: https://x, secret: " + signingSecret + "$}":     "notify.yaml:3:32: want whsec_",
-		"- {webhook: https://x, on: [never]}":                 "notify.yaml:3:29: want one of renewed, failed, due, findings",
-		"- {webhook: https://x, body: {a: '${vars.token}'}}":  "no such field; known are about, id, machine, name, severity, text, time, title, until",
-		"- {command: []}":                                     "channel 1 has an empty list",
-		"- {webhook: https://x, max_text: 9}":                 "want a max_text of at least 200",
-		"- {command: [page]}":                                 "want the absolute path of the program",
-		"- {mail: ['a@b.example, c@d.example']}":              "want one address",
-		"- {url: https://x/T0KEN}":                            "unknown key",
+		"- {webhook: https://x, on: [never]}":                        "notify.yaml:3:29: want one of renewed, failed, due, findings",
+		"- {webhook: https://x, body: {a: '${vars.token}'}}":         "no such field; known are about, id, machine, name, severity, text, time, title, until",
+		"- {command: []}":                                            "channel 1 has an empty list",
+		"- {webhook: https://x, max_text: 9}":                        "want a max_text of at least 200",
+		"- {command: [page]}":                                        "want the absolute path of the program",
+		"- {mail: ['a@b.example, c@d.example']}":                     "want one address",
+		"- {url: https://x/T0KEN}":                                   "unknown key",
 	} {
 		_, err := Parse("notify.yaml", []byte("version: 1\nchannels:\n"+text+"\n"))
 		require.ErrorContains(t, err, want, text)
