@@ -27,8 +27,8 @@ func TestLeaveOutCopiesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h, at := nodetest.TempHost(t)
 			src := at("/etc/kubernetes")
-			leftOut := []string{"ca.key", "pki/ca.key", "pki/only/ca.key", "a [*]\n\xff/-b/ca.key", "tmp/db"}
-			kept := []string{"pki/ca.crt", "pki/.hidden", "pki/..more", "pki/tmp/x", "pki2/x", "dir/ca.key/x", "a [*]\n\xff/-b/-c\n"}
+			leftOut := []string{"ca.key", "pki/ca.key", "pki/only/ca.key", "a [*]\n\xff/-b/ca.key", "%0A/%25 %s\n/ca.key", "tmp/db"}
+			kept := []string{"pki/ca.crt", "pki/.hidden", "pki/..more", "pki/tmp/x", "pki2/x", "dir/ca.key/x", "a [*]\n\xff/-b/-c\n", "%0A/%25 %s\n/\\"}
 			for _, file := range append(leftOut, kept...) {
 				nodetest.Put(t, src+"/"+file, file, 0o640)
 			}
@@ -91,4 +91,15 @@ func TestBackupInodes(t *testing.T) {
 			require.ErrorContains(t, err, want)
 		}
 	}
+}
+
+// TestLeaveOutCopiesNothingIfFindFails: a directory that find has not seen whole may hold a key.
+func TestLeaveOutCopiesNothingIfFindFails(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/src/pki/ca.key"), "key", 0o600)
+	nodetest.Program(t, at, "find", `printf 'in ./pki\0'; exit 1`)
+	args := []string{at("/src"), at("/run1/copy"), at("/run1/new"), at("/run1")}
+	_, err := h.Exec(t.Context(), engine.Script("copy", copyScript, append(args, findTests([]string{"**/ca.key"})...)...))
+	require.Error(t, err)
+	require.Empty(t, attributesBelow(t, at("/run1/new")))
 }

@@ -8,7 +8,7 @@
 set -eu
 . ../../../engine/script/scripts/copy-entry.sh
 umask 077
-LC_ALL=C
+export LC_ALL=C
 mkdir -p -- "$4"
 chmod 700 -- "$4"
 : >"$4/.certbook-backup"
@@ -24,26 +24,37 @@ cd -- "$1"
 to=$3
 shift 4
 
-# A name may have any character but a slash. So each path begins with /./ and ends with //, which no path contains.
-left_out=$(find . -mindepth 1 \( -false "$@" \) -prune -printf '/%p//')
+# A name may have any character but a slash. So each path gets a line, in which a newline is %0A and a percent sign %25.
+to_lines() { tr '\n\0' '\0\n' | sed 's/%/%25/g; s/\x00/%0A/g'; }
+from_lines() { sed 's/%0A/\x00/g; s/%25/%/g' | tr '\n\0' '\0\n'; }
 
-# Calls one function with each entry that is copied whole, and another with each split directory, after its entries.
-#
-#	walk DIRECTORY FOR-WHOLE FOR-SPLIT
-walk() {
-	for entry in "$1"/* "$1"/.[!.]* "$1"/..?*; do
-		[ -e "$entry" ] || [ -L "$entry" ] || continue
-		case $left_out in
-		*"/$entry//"*) ;;
-		*"/$entry/"*) walk "$entry" "$2" "$3" ;;
-		*) "$2" "$entry" ;;
-		esac
-	done
-	[ "$1" = . ] || "$3" "$1"
+# Prints "whole PATH" for each entry that is copied whole, and "split PATH" for each split directory, after its entries.
+# It fails unless find has listed everything.
+plan_copy() {
+	{ find . -mindepth 1 \( -false "$@" \) -prune -printf 'out %p\0' -o -printf 'in %p\0' && printf 'end\0'; } |
+		to_lines | awk '
+		function parent(path) {
+			sub("/[^/]*$", "", path)
+			return path
+		}
+		/^out / { for (dir = parent(substr($0, 5)); dir != "."; dir = parent(dir)) is_split[dir] = 1 }
+		/^in / { kept[++count] = substr($0, 4) }
+		/^end$/ { is_complete = 1 }
+		END {
+			if (!is_complete) exit 1
+			for (i = count; i > 0; i--) {
+				dir = parent(kept[i])
+				if (kept[i] in is_split) print "split " kept[i]
+				else if (dir == "." || (dir in is_split)) print "whole " kept[i]
+			}
+		}'
 }
-print_path() { printf '%s\0' "$1"; }
-list_whole() { walk . print_path :; }
-list_split() { walk . : print_path; }
+plan=$(plan_copy "$@")
+
+# Prints the paths of one kind, each followed by a NUL: list whole|split
+list() {
+	printf '%s\n' "$plan" | sed -n "s/^$1 //p" | from_lines
+}
 
 exact_tar() { tar --file=- --numeric-owner --acls --xattrs --xattrs-include='*' "$@"; }
 pack() {
@@ -58,28 +69,31 @@ copy_with_tar() {
 	[ "$packing" != failed ]
 }
 
+# Gives each split directory the attributes of its original. The dot keeps a newline at the end of a name.
 finish_without_tar() {
-	chown --reference="$1" -- "$to/$1"
-	chmod --reference="$1" -- "$to/$1"
-	{
-		chcon --reference="$1" -- "$to/$1" || :
-		getfacl -cnp -- "$1" | setfacl -k --set-file=- -- "$to/$1" || :
-		getfattr --dump --match=- --encoding=hex -- "$1" | (cd -- "$to" && setfattr --restore=-) || :
-	} 2>/dev/null
-	touch --reference="$1" -- "$to/$1"
+	printf '%s\n' "$plan" | sed -n 's/^split //p' | while IFS= read -r dir; do
+		case $dir in *%*) dir=$(printf %s "$dir/." | from_lines) ;; esac
+		chown --reference="$dir" -- "$to/$dir"
+		chmod --reference="$dir" -- "$to/$dir"
+		{
+			chcon --reference="$dir" -- "$to/$dir" || :
+			getfacl -cnp -- "$dir" | setfacl -k --set-file=- -- "$to/$dir" || :
+			getfattr --dump --match=- --encoding=hex -- "$dir" | (cd -- "$to" && setfattr --restore=-) || :
+		} 2>/dev/null
+		touch --reference="$dir" -- "$to/$dir"
+	done
 }
 
 # The split directories get their attributes last, so that their entries inherit nothing and do not change their times.
-has_split=$(walk . : echo)
-[ -z "$has_split" ] || list_split | (cd -- "$to" && xargs -0 mkdir -p --)
+list split | (cd -- "$to" && xargs -0 -r mkdir -p --)
 if has_rust_cp; then # It loses the owners and modes of some directories.
-	list_whole | copy_with_tar
+	list whole | copy_with_tar
 else
-	list_whole | xargs -0 -r cp -a --parents -t "$to" --
+	list whole | xargs -0 -r cp -a --parents -t "$to" --
 fi
-[ -n "$has_split" ] || exit 0
+[ "$(list split | wc -c)" -gt 0 ] || exit 0
 if exact_tar --version >/dev/null 2>&1; then
-	list_split | copy_with_tar --no-recursion
+	list split | copy_with_tar --no-recursion
 else
-	walk . : finish_without_tar
+	finish_without_tar
 fi
