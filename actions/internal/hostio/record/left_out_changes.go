@@ -17,7 +17,8 @@ import (
 // leftOutFile is like watchedFile, but stays after the command. It only has the files that the command has changed.
 const leftOutFile = ".certbook-left-out"
 
-// noteLeftOut stores the old states of the files that a backup leaves out, if the command has changed them.
+// noteLeftOut stores the old states of the files that a backup leaves out, if the command has changed them. It
+// also flushes those files.
 func (w *watch) noteLeftOut(ctx context.Context, g *guard) error {
 	if g.backup == nil {
 		return nil
@@ -34,8 +35,17 @@ func (w *watch) noteLeftOut(ctx context.Context, g *guard) error {
 			changed[name] = Entry{}
 		}
 	}
-	if len(changed) == 0 {
-		return nil
+	var rewritten []Found
+	for name, inode := range b.LeftOut {
+		if now[name].Inode.Number != inode {
+			rewritten = append(rewritten, Found{Entry: now[name].Entry, Path: name})
+		}
+	}
+	for name := range changed {
+		rewritten = append(rewritten, Found{Entry: now[name].Entry, Path: name})
+	}
+	if err := w.flush(ctx, rewritten); err != nil || len(changed) == 0 {
+		return err
 	}
 	note, err := json.Marshal(Backup{Root: b.root, LeaveOut: b.LeaveOut, Command: w.command, Unsaved: changed})
 	if err != nil {

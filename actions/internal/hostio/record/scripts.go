@@ -15,6 +15,7 @@ var (
 	copyScript      = script.Read(scripts, "copy.sh")
 	endWatchScript  = script.Read(scripts, "end-watch.sh")
 	entriesScript   = script.Read(scripts, "entries.sh")
+	flushScript     = script.Read(scripts, "flush-paths.sh")
 	inodesScript    = script.Read(scripts, "inodes.sh")
 	leftOutScript   = script.Read(scripts, "left-out.sh")
 	mkdirScript     = script.Read(scripts, "make-directory.sh")

@@ -10,5 +10,5 @@ import (
 
 func TestEachShell(t *testing.T) {
 	hosttest.EachShell(t, TestOnlyTheTimeOfACommandCounts, TestFilesInUseStay, TestHardLinksAndDirectories,
-		TestAFileThatIsLeftOutIsNotLost, TestEntriesComeBackWhole)
+		TestAFileThatIsLeftOutIsNotLost, TestEntriesComeBackWhole, TestChangesOfACommandAreFlushed)
 }

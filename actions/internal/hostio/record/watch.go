@@ -77,6 +77,8 @@ func (w *watch) guardOf(names ...string) *guard {
 	return nil
 }
 
+func (w *watch) isWatched(name string) bool { return w.guardOf(name) != nil }
+
 // begin reads the files, and saves those of which there is no copy yet.
 func (w *watch) begin(ctx context.Context, earlier []engine.Attempt) error {
 	var runs []string
@@ -156,10 +158,11 @@ func (w *watch) readBackedUp(ctx context.Context, entries map[string]Found) erro
 
 // finish records the entries that differ from those before the command, and returns those that a rollback would restore.
 func (w *watch) finish(ctx context.Context) (changed []string, err error) {
-	differing, err := w.readDiffering(ctx)
+	now, err := w.readAgain(ctx)
 	if err != nil {
 		return nil, err
 	}
+	differing := differingEntries(w.before, now, w.isWatched)
 	uses, err := InUse(ctx, w.host, differing)
 	if err != nil {
 		return nil, err
@@ -187,6 +190,7 @@ func (w *watch) finish(ctx context.Context) (changed []string, err error) {
 			return changed, err
 		}
 	}
+	err = w.flush(ctx, w.rewritten(differing, now))
 	for _, g := range w.guards {
 		err = errors.Join(err, w.noteLeftOut(ctx, g))
 	}
@@ -228,8 +232,8 @@ func (w *watch) recipientOf(c Change, differing []Found) *guard {
 	return w.guardOf(related...)
 }
 
-// readDiffering returns the watched entries that are not as before the command, sorted by path.
-func (w *watch) readDiffering(ctx context.Context) (differing []Found, err error) {
+// readAgain returns the entries as they are after the command.
+func (w *watch) readAgain(ctx context.Context) (map[string]Found, error) {
 	var written []string
 	for _, g := range w.guards {
 		written = slices.AppendSeq(written, maps.Keys(g.written))
@@ -241,7 +245,7 @@ func (w *watch) readDiffering(ctx context.Context) (differing []Found, err error
 	if err := w.readBackedUp(ctx, after); err != nil {
 		return nil, err
 	}
-	return differingEntries(w.before, after, func(name string) bool { return w.guardOf(name) != nil }), nil
+	return after, nil
 }
 
 // differingEntries returns the watched entries of after that are not as in before, sorted by path.
