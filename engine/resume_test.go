@@ -123,7 +123,7 @@ func TestSecretOutputsAreNotRestored(t *testing.T) {
 	w.fail["m2 set b"] = 1
 	require.Error(t, w.runner().Run(t.Context(), plan, engine.Origin{}).Err)
 	rep := w.runner().Run(t.Context(), plan.Remaining(w.past(t, &engine.Past{})), engine.Origin{})
-	require.ErrorContains(t, rep.Err, "it needs text of step one on m1, which is not in the log, because it may be secret (see log_output); to run that step again and continue with its new output: certbook resume run-1 --again m1/one")
+	require.ErrorContains(t, rep.Err, "it needs text of step one on m1, which is not in the log, because it may be secret; to run that step again and continue with its new output: certbook resume run-1 --again m1/one")
 }
 
 // dueAction knows when a run will next have something to do.

@@ -145,11 +145,15 @@ func (s *stepRun) firstResultWithOutputsOf(answer Result) *stepResult {
 type lostOutputError struct {
 	host, step, output string
 	answerDiffers      bool // The step was checked again, and gave another answer.
+	canBeLogged        bool // The action of the step has the argument log_output.
 }
 
 func (e *lostOutputError) Error() string {
-	text := fmt.Sprintf("it needs %s of step %s on %s, which is not in the log, because it may be secret (see log_output)",
+	text := fmt.Sprintf("it needs %s of step %s on %s, which is not in the log, because it may be secret",
 		e.output, e.step, e.host)
+	if e.canBeLogged {
+		text += " (see log_output)"
+	}
 	if e.answerDiffers {
 		text += ", and the step gives another answer now"
 	}
@@ -199,8 +203,22 @@ func (x *execution) checkOutput(hosts []string, id, output string) error {
 				host = on
 			}
 			rechecked := x.plan.past.step(host, step.ID).verdict == resume.Recheck
-			return &lostOutputError{host: host, step: step.ID, output: output, answerDiffers: rechecked}
+			canBeLogged := hasLogOutput(x.plan.specs()[step.ID])
+			return &lostOutputError{host: host, step: step.ID, output: output, answerDiffers: rechecked, canBeLogged: canBeLogged}
 		}
 	}
 	return nil
+}
+
+// hasLogOutput reports whether an action has the argument log_output.
+func hasLogOutput(spec Spec) bool {
+	if spec.New == nil {
+		return false
+	}
+	for field := range spec.Arguments().Fields() {
+		if field.Tag.Get("yaml") == "log_output" {
+			return true
+		}
+	}
+	return false
 }
