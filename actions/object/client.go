@@ -78,6 +78,7 @@ func objects(ctx context.Context, run runner, script engine.Command, count int) 
 			return nil, fmt.Errorf("%s: an object is not in JSON: %w", script, err)
 		}
 		list[i] = withoutList(list[i])
+		fields.MarkNulls(list[i])
 	}
 	return list, nil
 }
@@ -93,6 +94,12 @@ func withoutList(object fields.Object) fields.Object {
 	}
 	item, _ := items[0].(fields.Object)
 	return item
+}
+
+// exists reports whether the API server has an object of that name.
+func (c client) exists(ctx context.Context) (bool, error) {
+	out, err := c.host.Query(ctx, c.command("get", "--ignore-not-found", "-o", "name"))
+	return len(out.Stdout) > 0, err
 }
 
 // show returns the objects in some files on the host.
@@ -116,10 +123,10 @@ func (c client) showWithPresent(ctx context.Context, run runner, saveAs string, 
 	return list, err
 }
 
-// fill writes an object to a file on the host. sources are the files from which its placeholders have come, in the order
-// in which they were shown.
-func (c client) fill(ctx context.Context, h engine.Host, file string, object fields.Object, sources []string) error {
-	text, err := json.Marshal(object)
+// fill writes an object or a patch to a file on the host. sources are the files from which its placeholders have come,
+// in the order in which they were shown.
+func (c client) fill(ctx context.Context, h engine.Host, file string, document any, sources []string) error {
+	text, err := json.Marshal(document)
 	if err != nil {
 		return err
 	}
@@ -152,7 +159,7 @@ func (c client) write(ctx context.Context, h engine.Host, w write) error {
 }
 
 // send runs kubectl and records the change. Unless request is nil, kubectl finds it in the file w.dir.request.
-func (c client) send(ctx context.Context, h engine.Host, w write, request fields.Object, kubectl engine.Command) error {
+func (c client) send(ctx context.Context, h engine.Host, w write, request any, kubectl engine.Command) error {
 	verb := "delete"
 	if request != nil {
 		verb = "change"
@@ -205,14 +212,9 @@ func (c client) putBack(ctx context.Context, h engine.Host, w write, field field
 }
 
 func (c client) update(ctx context.Context, h engine.Host, w write) error {
-	version := fields.Get(w.now, versionField...)
-	wanted := fields.Content(w.wanted)
-	patch := fields.MergePatch(fields.Content(w.now), wanted)
-	if !w.isUnconditional {
-		patch = fields.With(patch, versionField, version)
-	}
+	patchType, patch := w.patch()
 	file := h.Path(w.dir.request())
-	err := c.send(ctx, h, w, patch, c.command("patch", "--patch-file", file, "--type=merge", fieldManagerFlag, "-o", "json"))
+	err := c.send(ctx, h, w, patch, c.command("patch", "--patch-file", file, "--type="+patchType, fieldManagerFlag, "-o", "json"))
 	if !kubeapi.LacksFlag(err, "--patch-file") {
 		return err
 	}
@@ -223,7 +225,25 @@ func (c client) update(ctx context.Context, h engine.Host, w write) error {
 		return err
 	}
 	replace := node.KubectlCommand(h, c.kubeconfig, "replace", "--raw", address+"?fieldManager="+fields.Manager, "--validate=false", "-f", file)
-	return c.send(ctx, h, w, fields.With(wanted, versionField, version), replace)
+	return c.send(ctx, h, w, w.replacement(), replace)
+}
+
+// replacement returns the wanted content, with the version that it replaces.
+func (w write) replacement() fields.Object {
+	return fields.With(fields.Content(w.wanted), versionField, fields.Get(w.now, versionField...))
+}
+
+// patch returns the change as a merge patch, or as a JSON patch if it writes a null.
+func (w write) patch() (patchType string, patch any) {
+	now, wanted := fields.Content(w.now), w.replacement()
+	if w.isUnconditional {
+		wanted = fields.Content(wanted)
+	}
+	merge := fields.MergePatch(now, wanted)
+	if fields.HasNull(merge) {
+		return "json", fields.JSONPatch(now, wanted)
+	}
+	return "merge", merge
 }
 
 // loggedRequest matches a request in the log of kubectl 1.18 and 1.19.

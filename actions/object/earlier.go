@@ -41,7 +41,7 @@ func (a *KubeObject) undoEarlier(ctx context.Context, h engine.Host, c client, r
 			return err
 		}
 		after = fields.Reconstruct(list[0], list[1], list[2], list[3], slices.Sorted(maps.Keys(a.Files)))
-		gone = fields.Removed(list[0], after)
+		gone = fields.Removed(list[0], after, list[3])
 	}
 	if err := c.fill(ctx, h, saved.after, after, sources); err != nil {
 		return err

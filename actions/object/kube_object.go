@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/lookup"
-	"certbook/actions/internal/model/fields"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -34,7 +33,8 @@ type KubeObject struct {
 	hasRecord bool     // Apply has begun the record on the host.
 	hasSent   bool     // Apply has sent a change, which may have been made.
 	changed   bool     // Apply has changed the object.
-	warnings  []string // They say what that change takes away.
+	result    string   // It says what that change makes of the object.
+	warnings  []string // They say what it takes away, or leaves.
 }
 
 // identity is what identifies an object.
@@ -60,7 +60,7 @@ func (i identity) json() []byte {
 // Object is what KubeObject reads.
 type Object struct {
 	Found bool   `expr:"found" doc:"with get: whether the object exists"`
-	JSON  string `expr:"json" secret:"true" doc:"with get: the object; use fromJSON(steps.ID.json)"`
+	JSON  string `expr:"json" secret:"true" doc:"with get: a List with the object; use fromJSON(steps.ID.json).items[0]"`
 }
 
 // KubeObjectSpec describes the action kube-object.
@@ -79,13 +79,16 @@ differ are then written. Fields outside the manifest are unchanged, even if an
 earlier manifest had them. So if you change what identifies an item of a list,
 such as a port's number or a container's name, remove the old item with kubectl.
 The API server replaces a few fields as a whole, such as nodeSelector and args;
-the plan warns if that removes something. The items of a list keep their order,
-unless the manifest has all of them.
+the plan warns if that removes something, or if a null leaves a mapping or a list
+as it is. The items of a list keep their order, unless the manifest has all of them.
+kubectl 1.20 rejects a Deployment without its required fields, such as selector.
 If others write the object all the time, the step gives up after two minutes.
+A deleted object counts as deleted even if its controller makes a new one.
 
 A rollback undoes only the fields that the step has changed. If somebody has
 changed one of them since, that is a conflict. 'certbook rollback' needs the run's
-playbook, overlays and inventory unchanged.
+playbook, overlays and inventory unchanged. It cannot undo a step whose manifest
+uses the output of get, because that is not in the log.
 
 Secret variables are allowed in the manifest. With files, a Secret gets the content of files
 on the host, such as a renewed certificate and its key. The host sends it to the API server;
@@ -209,7 +212,7 @@ func (a *KubeObject) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 		out, err := p.Query(ctx, c.command("get", "--ignore-not-found", "-o", "json"))
 		return engine.Result{Outputs: Object{Found: len(out.Stdout) > 0, JSON: string(out.Stdout)}}, err
 	case "delete":
-		change, err = checkDeleted(ctx, c)
+		change, err = a.checkDeleted(ctx, c)
 	default:
 		change, err = a.checkApplied(ctx, c)
 	}
@@ -218,66 +221,14 @@ func (a *KubeObject) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	switch {
 	case err != nil:
 	case change.From != "":
-		a.warnings = change.Warnings
+		a.result, a.warnings = change.To, change.Warnings
 		res.Changes, res.Warnings = []engine.Change{change}, a.warnings
 	case a.changed:
+		change.To = cmp.Or(a.result, change.To)
 		res.Done, res.Warnings = []engine.Change{change}, a.warnings
 	default:
 		res.Unchanged = a.hasRecord && !a.hasSent // Another host has made the same change first.
+		res.Warnings = change.Warnings
 	}
 	return res, err
-}
-
-// checkDeleted returns the change that deletes the object. Its From is empty if there is nothing to do.
-func checkDeleted(ctx context.Context, c client) (engine.Change, error) {
-	change := engine.Change{To: "deleted"}
-	out, err := c.host.Query(ctx, c.command("get", "--ignore-not-found", "-o", "name"))
-	if len(out.Stdout) > 0 {
-		change.From, change.Why = "present", "will be deleted"
-	}
-	if c.id.Kind == "ServiceAccount" {
-		change.Warnings = []string{display.Message(
-			"deleting %s revokes its tokens for good; a rollback brings the account back without them", c.id)}
-	}
-	return change, err
-}
-
-// checkApplied returns the change that applies the manifest. Its From is empty if there is nothing to do.
-func (a *KubeObject) checkApplied(ctx context.Context, c client) (engine.Change, error) {
-	change := engine.Change{To: "as in the manifest"}
-	names := slices.Sorted(maps.Values(a.Files))
-	files, err := c.host.ReadFiles(ctx, names...)
-	if err != nil {
-		return change, err
-	}
-	for _, name := range names {
-		if !slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == name }) {
-			return change, lookup.NoFile(ctx, c.host, "files", name)
-		}
-	}
-	if i := slices.IndexFunc(files, func(f engine.File) bool { return f.Pending }); i >= 0 {
-		change.From = "older than " + files[i].Path + " will be"
-		return change, nil
-	}
-	seen, err := a.preview(ctx, c, c.host.Query, "", a.Files)
-	if err != nil || !seen.differs() {
-		return change, err
-	}
-	change.From = "different from the manifest"
-	if removed := fields.Removed(seen.now, seen.applied); len(removed) > 0 {
-		change.Warnings = []string{display.Message(
-			"%s loses %s, because the API server replaces such fields as a whole; add to the manifest what should stay",
-			c.id, listPaths(removed))}
-	}
-	return change, nil
-}
-
-// listPaths names some fields for a message.
-func listPaths(paths []fields.Path) string {
-	const most = 6
-	var names []string
-	for _, field := range paths {
-		names = append(names, field.String())
-	}
-	return display.Names(slices.Compact(names), most)
 }

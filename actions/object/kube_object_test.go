@@ -68,7 +68,7 @@ func TestKubeObjectSecret(t *testing.T) {
 	first := secret("r1")
 	res, err := first.Check(t.Context(), c)
 	require.NoError(t, err)
-	require.Equal(t, []engine.Change{{Subject: "Secret monitoring/etcd-client", From: "different from the manifest", To: "as in the manifest"}}, res.Changes)
+	require.Equal(t, []engine.Change{{Subject: "Secret monitoring/etcd-client", From: "missing", To: "created", Why: "missing, will be created"}}, res.Changes)
 	nodetest.RunStep(t, first, c)
 	nodetest.RequireClean(t, secret("r2"), c)
 	require.Equal(t, texts{"user": "prometheus", "tls.crt": "certificate\n", "tls.key": key}, c.data(t))

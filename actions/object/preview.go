@@ -65,6 +65,11 @@ func (a *KubeObject) preview(ctx context.Context, c client, run runner, dir chan
 			return preview{}, display.WithFix(err, display.Message(
 				"if the object has an old field or list item that clashes with the manifest, remove that with kubectl"))
 		}
+		if isInvalid(err) {
+			if exists, failure := c.exists(ctx); failure == nil && !exists { // A partial manifest may have a misspelled name.
+				return preview{}, display.Errorf("%s is missing, and cannot be created from this manifest: %w", c.id, err)
+			}
+		}
 		if err != nil {
 			return preview{}, err
 		}
@@ -81,4 +86,10 @@ func (a *KubeObject) preview(ctx context.Context, c client, run runner, dir chan
 func lacksDryRun(err error) bool {
 	exit, hasFailed := errors.AsType[*engine.ExitError](err)
 	return kubeapi.LacksFlag(err, "--server-side") || hasFailed && strings.Contains(exit.Stderr, `for "--dry-run" flag`)
+}
+
+// isInvalid reports whether the API server has refused the content of an object.
+func isInvalid(err error) bool {
+	exit, hasFailed := errors.AsType[*engine.ExitError](err)
+	return hasFailed && strings.Contains(exit.Stderr, " is invalid")
 }

@@ -82,3 +82,6 @@ func (r record) change(number int) changeDir {
 
 // next returns the directory for another change.
 func (r record) next() changeDir { return r.change(slices.Max(append([]int{0}, r.numbers...)) + 1) }
+
+// last returns the directory of the latest change. There must be one.
+func (r record) last() changeDir { return r.change(slices.Max(r.numbers)) }

@@ -68,14 +68,18 @@ func (a *KubeObject) CheckRestore(ctx context.Context, p engine.Probe, earlier e
 	if err != nil || len(r.numbers) == 0 {
 		return err
 	}
-	saved := r.change(slices.Max(r.numbers)).copies()
+	saved := r.last().copies()
 	list, err := c.showWithPresent(ctx, p.Query, "", saved.before, saved.after)
 	if err != nil {
 		engine.Warn(ctx, display.Message("it is not known yet whether somebody has changed %s since the run: %v", c.id, err))
 		return nil
 	}
-	if _, conflicts := fields.Undo(list[0], list[1], list[2]); len(conflicts) > 0 && !staysOnRollback(c.id, list[0]) {
-		return newConflictError(c.id, conflicts, list[0], saved)
+	before, after, now := list[0], list[1], list[2]
+	if staysOnRollback(c.id, before) || isReplacedPod(c.id, after, now) {
+		return nil
+	}
+	if _, conflicts := fields.Undo(before, after, now); len(conflicts) > 0 {
+		return newConflictError(c.id, conflicts, before, saved)
 	}
 	return nil
 }
@@ -118,7 +122,7 @@ func undo(ctx context.Context, h engine.Host, c client, saved copies, force bool
 	before, after, now := list[0], list[1], list[2]
 	restored, conflicts := fields.Undo(before, after, now)
 	switch {
-	case reflect.DeepEqual(restored, fields.Content(now)):
+	case reflect.DeepEqual(restored, fields.Content(now)), isReplacedPod(c.id, after, now):
 		return nil
 	case staysOnRollback(c.id, before):
 		engine.Warn(ctx, display.Message("the new %s stays, because deleting it would also delete what others have put there", c.id))
@@ -142,6 +146,12 @@ func undo(ctx context.Context, h engine.Host, c client, saved copies, force bool
 // staysOnRollback reports whether the step has created an object that a rollback must not delete.
 func staysOnRollback(id identity, before fields.Object) bool {
 	return before == nil && slices.Contains(deletesMore, id.Kind)
+}
+
+// isReplacedPod reports whether the step has deleted a pod, and its controller has made a new one. That one is as good as
+// the old one, though it may have another node or other volumes.
+func isReplacedPod(id identity, after, now fields.Object) bool {
+	return id.APIVersion == "v1" && id.Kind == "Pod" && after == nil && fields.HasController(now)
 }
 
 // conflictError says that an undo would overwrite what somebody else has changed.

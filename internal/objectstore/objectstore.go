@@ -118,7 +118,7 @@ func answer(r Request, stored, sent object) (object, error) {
 		if stored != nil {
 			return nil, errors.New("error from server (AlreadyExists)")
 		}
-		return nextVersion(withoutStringData(sent)), nil
+		return nextVersion(merge(nil, withoutStringData(sent))), nil
 	case "patch":
 		var patch object
 		if err := json.Unmarshal(r.Patch, &patch); err != nil {

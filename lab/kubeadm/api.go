@@ -73,8 +73,8 @@ type API struct {
 }
 
 // StartAPI runs a version of kube-apiserver with the certificates of a tree until the test ends. The
-// tree needs super-admin.conf. Its files have the server's address from now on.
-func (t Tree) StartAPI(tb testing.TB, version string) API {
+// tree needs super-admin.conf. Its files have the server's address from now on. moreFlags overrule the usual ones.
+func (t Tree) StartAPI(tb testing.TB, version string, moreFlags ...string) API {
 	tb.Helper()
 	a := API{Address: t.moveToLoopback(tb), Kubectl: Package(tb, "kubernetes-client", version, "kubectl")}
 	a.version, a.kubeconfig = version, t.CertFile("super-admin.conf")
@@ -92,7 +92,7 @@ func (t Tree) StartAPI(tb testing.TB, version string) API {
 	if minor(version) < 20 {
 		flags = append(flags, "--insecure-port=0")
 	}
-	start(tb, Package(tb, "kubernetes-server", version, "kube-apiserver"), flags...)
+	start(tb, Package(tb, "kubernetes-server", version, "kube-apiserver"), append(flags, moreFlags...)...)
 
 	roots := x509.NewCertPool()
 	roots.AddCert(t.Certificate(tb, "ca"))

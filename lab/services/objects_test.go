@@ -35,6 +35,8 @@ func TestObjects(t *testing.T) {
 				"deleted objects": deletedObjects,
 				"Service":         serviceGetsNodePort,
 				"custom resource": customResource,
+				"replaced pod":    replacedPod,
+				"output of get":   outputOfGet,
 			} {
 				t.Run(name, func(t *testing.T) { test(newObjectSite(t, api, tree.CertFile("super-admin.conf"))) })
 			}
@@ -57,7 +59,11 @@ func newObjectSite(t *testing.T, api kubeadm.API, admin string) objectSite {
 // kubectl acts as somebody else.
 func (s objectSite) kubectl(args string) string {
 	s.t.Helper()
-	return s.sh("HOME=%s NO_PROXY='*' %s --kubeconfig %s %s", s.dir, s.api.Kubectl, s.admin, args)
+	return s.sh("%s", s.kubectlLine(args))
+}
+
+func (s objectSite) kubectlLine(args string) string {
+	return fmt.Sprintf("HOME=%s NO_PROXY='*' %s --kubeconfig %s %s", s.dir, s.api.Kubectl, s.admin, args)
 }
 
 func (s objectSite) apply(manifest string) {
@@ -204,4 +210,67 @@ schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, addit
 	require.Equal(s.t, strings.Replace(before, "age:1", "age:2", 1), s.get("goose one", "{{.spec}}"))
 	s.certbook(0, "rollback --yes "+run)
 	require.Equal(s.t, before, s.get("goose one", "{{.spec}}"))
+}
+
+// replacedPod deletes the pod of a StatefulSet. Its controller makes a new one, with other volumes and annotations.
+func replacedPod(s objectSite) {
+	s.api.StartControllers(s.t, "statefulset")
+	s.kubectl("create serviceaccount db")
+	manifest := strings.Replace(deployment("db", "serviceAccountName: db, automountServiceAccountToken: false, containers: [{name: db, image: db}]"),
+		"Deployment", "StatefulSet", 1)
+	s.apply(strings.Replace(manifest, "spec: {selector", "spec: {serviceName: db, selector", 1))
+	s.put("await-pod", "for i in $(seq 600); do "+s.kubectlLine("get pod db-0")+" && exit; sleep .2; done; exit 1")
+	s.sh("sh await-pod")
+	s.kubectl("annotate pod db-0 address=old")
+	s.put("e1/usr/local/bin/kubectl", fmt.Sprintf("#!/bin/sh\n%s \"$@\" || exit\ncase $* in *delete*) sh %s/await-pod >/dev/null ;; esac\n", s.api.Kubectl, s.dir))
+
+	s.book("hosts: e1", "verb: delete, manifest: {apiVersion: v1, kind: Pod, metadata: {name: db-0}}")
+	run := runID(s.certbook(0, runBook))
+	s.kubectl("annotate pod db-0 address=new")
+	s.certbook(0, "rollback --yes "+run)
+	require.Equal(s.t, "new", s.get("pod db-0", "{{.metadata.annotations.address}}"))
+}
+
+// outputOfGet copies a value as the manual shows it. The log lacks that value, and no argument would put it there.
+func outputOfGet(s objectSite) {
+	s.kubectl("create configmap original --from-literal key=value")
+	s.book("hosts: e1", "verb: get, manifest: {apiVersion: v1, kind: ConfigMap, metadata: {name: original}}",
+		`manifest: {apiVersion: v1, kind: ConfigMap, metadata: {name: copy}, data: {key: "${fromJSON(steps.step0.json).items[0].data.key}"}}`)
+	require.Contains(s.t, s.certbook(0, "plan mine.yaml"), "missing, will be created")
+	run := runID(s.certbook(0, runBook))
+	require.Equal(s.t, "value", s.get("configmap copy", "{{.data.key}}"))
+	out := s.certbook(5, "rollback --yes "+run)
+	require.Contains(s.t, out, "it needs json of step step0 on e1, which is not in the log")
+	require.NotContains(s.t, out, "log_output")
+}
+
+// TestObjectsOfNewerServers has what Kubernetes 1.18 lacks.
+func TestObjectsOfNewerServers(t *testing.T) {
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: kubeadm.Usual, ECDSA: true, Endpoint: "-"})
+	api := tree.StartAPI(t, kubeadm.Usual, dualStack)
+	for name, test := range map[string]func(objectSite){"dual stack": serviceBecomesDualStack, "empty values": emptyValues} {
+		t.Run(name, func(t *testing.T) { test(newObjectSite(t, api, tree.CertFile("super-admin.conf"))) })
+	}
+}
+
+func serviceBecomesDualStack(s objectSite) {
+	s.kubectl("create service clusterip web --tcp 80")
+	before := s.get("service web", "{{.spec}}")
+	s.book("hosts: e1", "manifest: {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {ipFamilyPolicy: PreferDualStack}}")
+	run := runID(s.certbook(0, runBook))
+	require.Contains(s.t, s.get("service web", "{{.spec.clusterIPs}}"), " fd00:")
+	s.certbook(0, "rollback --yes "+run)
+	require.Equal(s.t, before, s.get("service web", "{{.spec}}"))
+}
+
+func emptyValues(s objectSite) {
+	s.apply(deployment("web", "hostPID: true, nodeSelector: {a: b}, tolerations: [{key: a}], "+
+		"containers: [{name: app, image: app, args: [a], env: [{name: A, value: a}], resources: {limits: {cpu: 1}}}]"))
+	s.book("hosts: e1", "manifest: "+deployment("web", "hostPID: false, nodeSelector: {}, tolerations: [], "+
+		"containers: [{name: app, args: [], env: [{name: A, value: ''}], resources: null}]"))
+	for _, command := range []string{"plan mine.yaml", runBook, runBook} {
+		out := s.certbook(0, command)
+		require.NotContains(s.t, out, "loses")
+		require.Contains(s.t, out, "Deployment web keeps the content of spec.template.spec.containers[app].resources")
+	}
 }

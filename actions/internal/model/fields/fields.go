@@ -9,7 +9,7 @@ import (
 	"reflect"
 )
 
-// Object is a Kubernetes object, as encoding/json decodes it. It is nil if the object does not exist.
+// Object is a Kubernetes object, as encoding/json decodes it, but with [Null]. It is nil if the object does not exist.
 type Object = map[string]any
 
 // LastApplied is the annotation in which 'kubectl apply' keeps its manifest.
@@ -95,39 +95,4 @@ func differences(path Path, old, changed any) []Difference {
 		return whole
 	}
 	return found
-}
-
-// Removed returns the fields that a change removes, and the lists that it shortens.
-func Removed(old, changed Object) []Path {
-	var paths []Path
-	for _, d := range Differences(old, changed) {
-		oldItems, _ := d.Old.([]any)
-		newItems, _ := d.New.([]any)
-		if d.New == nil || len(newItems) < len(oldItems) {
-			paths = append(paths, d.Path)
-		}
-	}
-	return paths
-}
-
-// MergePatch returns the JSON merge patch (RFC 7386) that turns one mapping into another.
-func MergePatch(old, changed Object) Object {
-	patch := Object{}
-	for name := range old {
-		if _, stays := changed[name]; !stays {
-			patch[name] = nil
-		}
-	}
-	for name, value := range changed {
-		if reflect.DeepEqual(old[name], value) {
-			continue
-		}
-		oldMapping, wasMapping := old[name].(Object)
-		newMapping, isMapping := value.(Object)
-		if wasMapping && isMapping {
-			value = MergePatch(oldMapping, newMapping)
-		}
-		patch[name] = value
-	}
-	return patch
 }

@@ -1,6 +1,7 @@
 package fields
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -13,6 +14,7 @@ func parse(t *testing.T, text string) Object {
 	t.Helper()
 	var object Object
 	require.NoError(t, yaml.Unmarshal([]byte(text), &object))
+	MarkNulls(object)
 	return object
 }
 
@@ -59,6 +61,8 @@ func TestUndo(t *testing.T) {
 		},
 		"arguments are one field": {"{args: [a]}", "{args: [a, b]}", "{args: [a, b, c]}", "{args: [a]}", "[args]"},
 		"finalizers are a set":    {"{finalizers: [a]}", "{finalizers: [a, b]}", "{finalizers: [a, b, c]}", "{finalizers: [a, c]}", "[]"},
+		"an untouched null":       {"{a: 1, z: null}", "{a: 2, z: null}", "{a: 2, b: 1, z: null}", "{a: 1, b: 1, z: null}", "[]"},
+		"written nulls":           {"{a: 1, z: null}", "{a: null, y: null, z: 1}", "{a: null, b: 1, y: null, z: 1}", "{a: 1, b: 1, z: null}", "[]"},
 		"deleted by somebody":     {"{a: 1}", "{a: 2}", "", "{a: 1}", "[]"},
 
 		"created":                {"", "{a: 1}", "{a: 1, status: {n: 1}}", "", "[]"},
@@ -69,6 +73,8 @@ func TestUndo(t *testing.T) {
 		"deleted and made anew":  {"{a: 1}", "", "{a: 2}", "{a: 1}", "[a]"},
 		"deleted and made alike": {"{a: 1}", "", "{a: 1}", "{a: 1}", "[]"},
 		"adopted by an operator": {"", "{a: 1, metadata: {}}", "{a: 1, metadata: {finalizers: [example.com/clean]}}", "", "[]"},
+		"an omitted null":        {"", "{a: 1, time: null}", "{a: 1}", "", "[]"},
+		"a used token":           {"", "{a: 1}", "{a: 1, used: today, " + managedBy("kube-apiserver", "{'f:used': {}}") + "}", "", "[]"},
 		"completed by the control plane": {
 			"", "{a: 1}", "{a: 1, revision: 1, node: m1, " + managedBy("kube-controller-manager", "{'f:revision': {}}") + "}", "", "[]",
 		},
@@ -115,7 +121,32 @@ func TestUndoKeepsOtherKeys(t *testing.T) {
 func TestMergePatch(t *testing.T) {
 	old := parse(t, "{same: 1, gone: 1, inner: {same: 1, gone: 1, n: 1}, list: [1]}")
 	changed := parse(t, "{same: 1, new: {}, inner: {same: 1, n: 2}, list: [1, 2]}")
-	require.Equal(t, parse(t, "{gone: null, new: {}, inner: {gone: null, n: 2}, list: [1, 2]}"), MergePatch(old, changed))
+	patch := MergePatch(old, changed)
+	require.Equal(t, Object{"gone": nil, "new": Object{}, "inner": Object{"gone": nil, "n": 2}, "list": []any{1, 2}}, patch)
+	require.False(t, HasNull(patch), "a removal is no null")
+}
+
+func TestJSONPatch(t *testing.T) {
+	old, changed := parse(t, "{same: null, a/~: 1, spec: {l: [1]}}"), parse(t, "{same: null, spec: {l: [{x: null}]}}")
+	require.True(t, HasNull(MergePatch(old, changed)))
+	text, err := json.Marshal(JSONPatch(old, changed))
+	require.NoError(t, err)
+	require.JSONEq(t, `[{"op": "add", "path": "/a~1~0", "value": null}, {"op": "remove", "path": "/a~1~0"},
+		{"op": "add", "path": "/spec", "value": {"l": [{"x": null}]}}]`, string(text))
+}
+
+func TestWhatAManifestClearsIsNoLoss(t *testing.T) {
+	old := parse(t, "{paused: true, n: 1, args: [a], selector: {a: 1}, gone: {a: 1}, l: [1], c: [{name: a, tty: true, x: 1}]}")
+	changed := parse(t, "{l: null, c: [{name: a}]}")
+	manifest := parse(t, "{paused: false, n: 0, args: [], selector: {}, gone: null, l: null, c: [{name: a, tty: false}]}")
+	require.Equal(t, "[c[a].x]", names(Removed(old, changed, manifest)))
+}
+
+func TestIgnoredNulls(t *testing.T) {
+	old := parse(t, "{m: {a: 1}, text: a, empty: {}, c: [{name: a, env: [{name: A}]}], status: {a: 1}}")
+	applied := With(old, Path{"text"}, Null{})
+	manifest := parse(t, "{m: null, text: null, empty: null, absent: null, c: [{name: a, env: null}], status: null}")
+	require.Equal(t, "[c[a].env m]", names(IgnoredNulls(old, applied, manifest)))
 }
 
 func TestDifferences(t *testing.T) {
@@ -123,7 +154,7 @@ func TestDifferences(t *testing.T) {
 	require.Len(t, Differences(parse(t, "{env: [{name: a}, {name: b}]}"), parse(t, "{env: [{name: b}, {name: a}]}")), 1)
 	old := parse(t, "{selector: {a: 1, b: 1}, args: [a, b], command: [a], subjects: [{name: a}], ports: [{port: 1}]}")
 	changed := parse(t, "{selector: {a: 2}, args: [a], command: [b], subjects: [{name: b}], ports: [{port: 2}]}")
-	require.Equal(t, "[args ports[] selector.b subjects[a]]", names(Removed(old, changed)))
+	require.Equal(t, "[args ports[] selector.b subjects[a]]", names(Removed(old, changed, changed)))
 }
 
 func TestReconstruct(t *testing.T) {
@@ -178,4 +209,15 @@ func TestWithoutAllocations(t *testing.T) {
 	const kept = "clusterIP: a, ports: [{port: 1, nodePort: 30001}, {port: 2, nodePort: 30002}, "
 	applied := parse(t, "{spec: {healthCheckNodePort: 2, "+kept+"{port: 3, nodePort: 1}]}}")
 	require.Equal(t, parse(t, "{spec: {"+kept+"{port: 3}]}}"), WithoutAllocations(applied, now, manifest))
+}
+
+func TestWithoutMadeUpAddresses(t *testing.T) {
+	for name, c := range map[string]struct{ now, manifest, applied, want string }{
+		"a second family": {"{clusterIP: a, clusterIPs: [a]}", "{}", "{clusterIP: a, clusterIPs: [a, x]}", "{clusterIP: a, clusterIPs: [a]}"},
+		"a given address": {"{clusterIP: a, clusterIPs: [a]}", "{clusterIPs: [a, b]}", "{clusterIPs: [a, b]}", "{clusterIPs: [a, b]}"},
+		"empty values":    {"{}", "{clusterIP: '', healthCheckNodePort: 0}", "{clusterIP: x, clusterIPs: [x], healthCheckNodePort: 1}", "{}"},
+	} {
+		service := func(spec string) Object { return parse(t, "{spec: "+spec+"}") }
+		require.Equal(t, service(c.want), WithoutAllocations(service(c.applied), service(c.now), service(c.manifest)), name)
+	}
 }

@@ -31,3 +31,14 @@ func manages(set any, path Path) bool {
 	}
 	return manages(members["f:"+path[0]], path[1:])
 }
+
+// HasController reports whether a controller owns an object, as a StatefulSet owns its pods.
+func HasController(object Object) bool {
+	owners, _ := Get(object, "metadata", "ownerReferences").([]any)
+	for _, owner := range owners {
+		if partOf(owner, "controller") == true {
+			return true
+		}
+	}
+	return false
+}

@@ -48,18 +48,20 @@ func (u *undoing) value(path Path, before, after, now any) any {
 		u.conflicts = append(u.conflicts, path)
 		return before
 	}
-	restored, isEmpty := join(versions, func(name string) any {
+	restored, hasNoParts := join(versions, func(name string) any {
 		return u.value(path.with(name), versions[0].values[name], versions[1].values[name], versions[2].values[name])
 	})
-	if isEmpty && isAddedOrRemoved {
+	if hasNoParts && isAddedOrRemoved {
 		return nil
 	}
 	return restored
 }
 
-// controlPlane has the field managers that complete a new object, for example with the revision of a Deployment.
+// controlPlane has the field managers that complete a new object, for example with the revision of a Deployment, or
+// with the day on which a token was last used.
 var controlPlane = []string{
-	"cloud-controller-manager", "clusterrole-aggregation-controller", "kube-controller-manager", "kube-scheduler", "kubelet",
+	"cloud-controller-manager", "clusterrole-aggregation-controller", "kube-apiserver", "kube-controller-manager",
+	"kube-scheduler", "kubelet",
 }
 
 // changedByOthers returns the fields in which a whole object differs from an earlier version. The status and the work
@@ -68,6 +70,9 @@ func changedByOthers(earlier, now Object) []Path {
 	isOther := func(manager string) bool { return !slices.Contains(controlPlane, manager) }
 	var paths []Path
 	for _, d := range Differences(earlier, now) {
+		if isNull(d.Old) && d.New == nil { // Since 1.34, the API server omits an empty creationTimestamp.
+			continue
+		}
 		managers := managersOf(now, d.Path)
 		isByControlPlane := len(managers) > 0 && !slices.ContainsFunc(managers, isOther)
 		isAddedByServer := d.Old == nil && len(managers) == 0 && hasManagers(now) // The node of a Pod is such a field.
