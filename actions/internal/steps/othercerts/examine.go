@@ -55,6 +55,7 @@ type Look struct {
 
 	rotations []pki.Rotation
 	stage     string
+	force     bool // All certificates are due, except those of an external CA.
 }
 
 // refusal is why one certificate cannot be renewed. It does not keep the others from being renewed.
@@ -85,6 +86,11 @@ func (l List) Examine(ctx context.Context, p engine.Probe, look Look) ([]*Certif
 			cert.Problem = &r.Finding
 			cert.Problem.What = display.Message("%s cannot be renewed: %s", cert.Path, r.What)
 		} else if err != nil {
+			return nil, err
+		}
+	}
+	if look.CAs {
+		if err := refuseSharedKeys(ctx, p, certs, keys, look); err != nil {
 			return nil, err
 		}
 	}

@@ -100,7 +100,8 @@ var (
 type work struct {
 	policy   policy
 	due      []*Certificate
-	copies   []*Certificate // those whose ca_copy must change, one for each file
+	copies   []*Certificate            // those whose ca_copy must change, one for each file
+	unlisted map[*Certificate][]string // the other certificates with the key of a due one
 	exchange exchange
 	findings []engine.Finding
 	warnings []string
@@ -115,7 +116,7 @@ func (a *renewOthers) findWork(ctx context.Context, p engine.Probe) (w work, err
 	if err != nil {
 		return w, err
 	}
-	look := Look{Now: now, Before: a.Before.Std(), CAs: true, Ports: true, rotations: a.Rotations, stage: a.Stage}
+	look := Look{Now: now, Before: a.Before.Std(), CAs: true, Ports: true, rotations: a.Rotations, stage: a.Stage, force: a.Force}
 	certs, err := a.Examine(ctx, p, look)
 	if err != nil {
 		return w, err
@@ -149,6 +150,12 @@ func (a *renewOthers) findWork(ctx context.Context, p engine.Probe) (w work, err
 			w.copies = append(w.copies, c)
 		}
 	}
+	w.unlisted = map[*Certificate][]string{}
+	for _, c := range w.due {
+		if w.unlisted[c], err = c.findUnlisted(ctx, p, certs); err != nil {
+			return w, err
+		}
+	}
 	return w, nil
 }
 
@@ -161,7 +168,7 @@ func (w work) changes() (list []engine.Change) {
 		list = append(list, engine.Change{
 			Subject: c.Name, Path: c.Path, Also: issue.KeyFile(c.Found),
 			From: c.Expiry(), To: "renewed", Why: w.policy.why(c), Before: c.Evidence(), Cost: node.KeepsAPI(takes),
-			Warnings: w.warnOfLosses(c),
+			Warnings: slices.Concat(w.warnOfLosses(c), w.warnOfUnlisted(c)),
 		})
 	}
 	for _, c := range w.copies {

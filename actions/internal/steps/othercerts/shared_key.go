@@ -1,0 +1,153 @@
+package othercerts
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/hostio/record"
+	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// A renewal replaces a key. This file finds the other certificates that would lose theirs by that.
+
+// isDue reports whether a renewal or a rotation would replace the certificate.
+func (c *Certificate) isDue(look Look) bool {
+	if len(look.rotations) > 0 {
+		return c.rotation != nil
+	}
+	return c.StateAt(look.Now, look.Before) != kube.OK || look.force && !c.entry.External
+}
+
+// refuseSharedKeys gives a problem to the certificates whose key files are one file, if one of them is due. keys has
+// the public keys by path.
+func refuseSharedKeys(ctx context.Context, p engine.Probe, certs []*Certificate, keys map[string][]byte, look Look) error {
+	entriesWith := map[string]int{} // by public key
+	for _, c := range certs {
+		entriesWith[string(keys[c.KeyPath])]++
+	}
+	var alike []string
+	for _, c := range certs {
+		if key := keys[c.KeyPath]; len(key) > 0 && entriesWith[string(key)] > 1 {
+			alike = append(alike, c.KeyPath)
+		}
+	}
+	inodes, err := readInodes(ctx, p, alike)
+	if err != nil {
+		return err
+	}
+	for _, c := range certs {
+		for _, other := range certs {
+			isShared := other != c && inodes[c.KeyPath] != "" && inodes[c.KeyPath] == inodes[other.KeyPath]
+			if isShared && c.Problem == nil && (c.isDue(look) || other.Leaf() != nil && other.isDue(look)) {
+				c.Problem = c.sharesKeyWith(other)
+			}
+		}
+	}
+	return nil
+}
+
+func (c *Certificate) sharesKeyWith(other *Certificate) *engine.Finding {
+	why := display.Message("it shares its key with %s, because a link makes %s and %s the same file", other.Path, c.KeyPath, other.KeyPath)
+	return &engine.Finding{
+		What: display.Message("%s cannot be renewed: %s", c.Path, why),
+		Cure: display.Message("a renewal makes a new key for each certificate, so replace the link by a copy of the key"),
+	}
+}
+
+// readInodes returns the device and the inode of the files to which some paths lead. It leaves out the missing ones.
+func readInodes(ctx context.Context, p engine.Probe, paths []string) (map[string]string, error) {
+	files, err := record.ReadFiles(ctx, p, paths)
+	if err != nil {
+		return nil, err
+	}
+	var targets []string
+	for _, f := range files {
+		targets = append(targets, realPath(f))
+	}
+	found, err := record.Read(ctx, p, targets...)
+	inodes := map[string]string{}
+	for name, f := range files {
+		if entry := found[realPath(f)]; entry.Kind == record.File {
+			inodes[name] = entry.Device + ":" + entry.Inode.Number
+		}
+	}
+	return inodes, err
+}
+
+func realPath(f engine.File) string { return cmp.Or(f.Target, f.Path) }
+
+// findUnlisted returns the certificates beside c or its key that have the same key, and that no entry lists. A file
+// with its own copy of the key does not count.
+func (c *Certificate) findUnlisted(ctx context.Context, p engine.Probe, listed []*Certificate) ([]string, error) {
+	dirs := []string{path.Dir(c.KeyPath), path.Dir(c.Path)}
+	keyFiles, err := p.ReadFiles(ctx, c.KeyPath)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range append(keyFiles, c.file) {
+		dirs = append(dirs, path.Dir(realPath(f)))
+	}
+	files, err := readCertificatesIn(ctx, p, slices.Compact(slices.Sorted(slices.Values(dirs))))
+	if err != nil {
+		return nil, err
+	}
+	hasSameKey := func(other *x509.Certificate) bool {
+		return bytes.Equal(other.RawSubjectPublicKeyInfo, c.Leaf().RawSubjectPublicKeyInfo)
+	}
+	var names, own []string
+	for name, f := range files {
+		chain, _ := certificate.ParseChain(f.Data) // A damaged file has nothing to lose.
+		if slices.ContainsFunc(chain, hasSameKey) && !HoldsPrivateKey(f) && name != c.Path {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return nil, nil
+	}
+	for _, other := range listed {
+		own = append(own, other.Path)
+	}
+	inodes, err := readInodes(ctx, p, slices.Concat(names, own))
+	isListed := map[string]bool{} // It goes by inode. Package issue looks after the links to a listed file.
+	for _, name := range own {
+		isListed[inodes[name]] = true
+	}
+	slices.Sort(names)
+	return slices.DeleteFunc(names, func(name string) bool { return isListed[inodes[name]] }), err
+}
+
+// readCertificatesIn returns the PEM certificates directly in some directories. No other file leaves the host.
+func readCertificatesIn(ctx context.Context, p engine.Probe, dirs []string) (map[string]engine.File, error) {
+	var names []string
+	for _, dir := range dirs {
+		out, err := p.Query(ctx, engine.Command{Argv: []string{
+			"find", "-L", p.Path(dir), "-maxdepth", "1", "-type", "f", "-size", "-1024k",
+			"-exec", "grep", "-l", "-e", "-----BEGIN CERTIFICATE-----", "--", "{}", "+",
+		}})
+		if err != nil && !errors.As(err, new(*engine.ExitError)) { // grep fails if it finds nothing.
+			return nil, err
+		}
+		for line := range strings.Lines(string(out.Stdout)) {
+			names = append(names, path.Join(dir, path.Base(strings.TrimSuffix(line, "\n"))))
+		}
+	}
+	return record.ReadFiles(ctx, p, names)
+}
+
+// warnOfUnlisted names the certificates that will no longer match the key of c.
+func (w work) warnOfUnlisted(c *Certificate) []string {
+	if len(w.unlisted[c]) == 0 {
+		return nil
+	}
+	return []string{display.Message("the new key in %s does not match %s; if a service uses that, replace it by the new certificate in %s",
+		c.KeyPath, record.Names(w.unlisted[c]), c.Path)}
+}
