@@ -143,12 +143,15 @@ func (t Timer) Units() map[string]string {
 }
 
 // Install writes the units, enables the timer and starts it. It replaces units that it has
-// written before, and no others.
+// written before, and neither replaces nor hides those of others.
 func (t Timer) Install(ctx context.Context) error {
 	if err := t.Check(); err != nil {
 		return err
 	}
 	if _, err := t.installed(); err != nil {
+		return err
+	}
+	if err := t.checkNameIsFree(ctx); err != nil {
 		return err
 	}
 	if err := t.CheckTimes(ctx); err != nil {

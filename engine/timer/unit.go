@@ -29,6 +29,9 @@ SystemCallFilter=~@clock @cpu-emulation @debug @module @mount @obsolete @raw-io 
 SystemCallFilter=chroot
 `
 
+// description begins that of both units. It also identifies the units of Certbook's own package, which have no mark.
+const description = "Renew the Kubernetes certificates that are due"
+
 // serviceUnit returns the text of the service. When it is stopped, the run finishes its current
 // step, and programs that this step has started are left alone until then.
 func (t Timer) serviceUnit() string {
@@ -38,7 +41,7 @@ func (t Timer) serviceUnit() string {
 	}
 	return mark + `
 [Unit]
-Description=Renew the Kubernetes certificates that are due
+Description=` + description + `
 Wants=network-online.target
 After=network-online.target
 
@@ -62,7 +65,7 @@ EnvironmentFile=-` + t.envFile() + `
 func (t Timer) timerUnit() string {
 	return mark + `
 [Unit]
-Description=Renew the Kubernetes certificates that are due, regularly
+Description=` + description + `, regularly
 
 [Timer]
 OnCalendar=` + strings.ReplaceAll(t.Calendar, "%", "%%") + `
