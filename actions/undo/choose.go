@@ -75,7 +75,14 @@ func (a *UndoRun) review(
 			histories = append(histories, f)
 		}
 	}
-	review, err := record.NewReview(ctx, p, histories, a.objection)
+	var known homes
+	if user == "" && !a.Force {
+		var err error
+		if known, err = readHomes(ctx, p, histories); err != nil {
+			return files, err
+		}
+	}
+	review, err := record.NewReview(ctx, p, histories, func(h record.History) string { return a.objection(h, known) })
 	if err != nil {
 		return files, err
 	}
@@ -84,14 +91,11 @@ func (a *UndoRun) review(
 	return slices.DeleteFunc(files, func(f record.History) bool { return f.User() == user && review.Stays(f) }), nil
 }
 
-// rootsHome is the only home directory whose files the record has without a user.
-const rootsHome = "/root"
-
 // objection leaves a file that has changed during a command and again since. The run may never have touched it, so it
 // must not stop the rollback. A conflict in a file that an action has written does that, see judge, unless the file
-// is in a home directory.
-func (a *UndoRun) objection(h record.History) string {
-	mayStay := h.Base.During != "" || record.IsWithin(h.Name, rootsHome)
+// is in the home directory of a person.
+func (a *UndoRun) objection(h record.History, known homes) string {
+	mayStay := h.Base.During != "" || known.isOfPerson(h.Name) || known.isOfPerson(h.Now.Path)
 	if mayStay && !a.Force {
 		return record.ObjectToConflict(h)
 	}

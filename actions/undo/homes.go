@@ -1,0 +1,92 @@
+package undo
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"certbook/actions/internal/hostio/record"
+	"certbook/actions/replaced"
+	"certbook/engine"
+	"certbook/schema/lazy"
+)
+
+// People edit the files in their home directories at any time, so that must not block a rollback. The record only names
+// the user if a file was written with that user's rights. For all other files, the accounts of the host decide.
+
+// homes has the home directories of a host's accounts, each with whether it is that of a person.
+type homes map[string]bool
+
+// readHomes returns the home directories in which some files may be. It asks nothing unless there is a conflict.
+func readHomes(ctx context.Context, p engine.Probe, files []record.History) (homes, error) {
+	var names []string
+	for _, f := range files {
+		if f.Conflict {
+			names = append(names, likelyUsers(f)...)
+		}
+	}
+	if len(names) == 0 {
+		return nil, nil
+	}
+	local, err := record.ReadFiles(ctx, p, []string{"/etc/passwd", "/etc/login.defs"})
+	if err != nil {
+		return nil, err
+	}
+	// The accounts of a directory service are in no file. If it does not answer, a conflict counts as it does elsewhere.
+	lookUp, cancel := context.WithTimeout(ctx, replaced.HomeTimeout)
+	defer cancel()
+	slices.Sort(names)
+	remote, _ := p.Query(lookUp, engine.Command{Argv: append([]string{"getent", "passwd", "--"}, slices.Compact(names)...)})
+	accounts := string(local["/etc/passwd"].Data) + "\n" + string(remote.Stdout)
+	return parseHomes(accounts, local["/etc/login.defs"].Data), ctx.Err()
+}
+
+// likelyUsers returns the names and numbers of those in whose home directory a file may be.
+func likelyUsers(f record.History) []string {
+	owner, _, _ := strings.Cut(f.Now.Owner, ":")
+	return strings.FieldsFunc(owner+path.Dir(f.Name), func(r rune) bool { return r == '/' })
+}
+
+// uidMin matches the line of login.defs with the first UID that is no system account.
+var uidMin = lazy.Regexp(`(?m)^\s*UID_MIN\s+(\d+)`)
+
+// parseHomes reads accounts in the format of /etc/passwd.
+func parseHomes(accounts string, loginDefs []byte) homes {
+	firstUID := 1000
+	if match := uidMin().FindSubmatch(loginDefs); match != nil {
+		firstUID, _ = strconv.Atoi(string(match[1])) // It only has digits.
+	}
+	all := homes{}
+	for line := range strings.Lines(accounts) {
+		words := strings.Split(strings.TrimSpace(line), ":")
+		if len(words) != 7 {
+			continue
+		}
+		uid, err := strconv.Atoi(words[2])
+		home, shell := path.Clean(words[5]), path.Base(words[6])
+		isSystemAccount := err != nil || 0 < uid && uid < firstUID
+		canLogIn := shell != "nologin" && shell != "false"
+		isSystemDirectory := path.Dir(home) == "/" || record.IsWithin(home, "/var/lib") || record.IsWithin(home, "/etc")
+		all[home] = all[home] || !isSystemAccount && canLogIn && !isSystemDirectory
+	}
+	return all
+}
+
+// isOfPerson reports whether a file is in the home directory of a person, and not in that of a service. The nearest
+// home directory counts. A directory in /home is a person's unless an account says otherwise.
+func (h homes) isOfPerson(file string) bool {
+	for dir := path.Clean(file); len(dir) > 1; dir = path.Dir(dir) {
+		isPerson, isHome := h[dir]
+		switch {
+		case dir == "/root":
+			return true
+		case isHome:
+			return isPerson
+		case path.Dir(dir) == "/home":
+			return true
+		}
+	}
+	return false
+}
