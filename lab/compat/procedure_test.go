@@ -5,13 +5,15 @@ package compat
 import (
 	"fmt"
 	"maps"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// TestStoredProcedure has a release that has stored a command without its date. Today's advice repeats it whole.
+// TestStoredProcedure has a release that has stored a command. Today's advice repeats it whole.
 func TestStoredProcedure(t *testing.T) {
 	eachReleaseSince(t, "0.12.0", func(u *upgrade) {
 		u.masters("--try")
@@ -23,7 +25,11 @@ func TestStoredProcedure(t *testing.T) {
 		status := u.want(0, u.now, "status").stdout
 		require.NotContains(u, status, "install-timer")
 		require.Regexp(u, `of the last run: \S+incident.yaml, keep_backups=3`, status)
-		require.Regexp(u, `Renew as remembered:\n +certbook run .*incident.yaml -f \S+window.yaml --set keep_backups=3.*\n`+
+		label := "as remembered" // Releases up to 0.13.0 have stored no date.
+		if position(u.T, u.old.name) >= position(u.T, "0.14.0") {
+			label = `as on \d+ \w+ \d+`
+		}
+		require.Regexp(u, `Renew `+label+`:\n +certbook run .*incident.yaml -f \S+window.yaml --set keep_backups=3.*\n`+
 			`or without incident.yaml \(turns off backup_kubernetes\), window.yaml \(your steps window\) and keep_backups:`,
 			u.want(3, u.now, "check --warn 400d"+hosts).stdout)
 
@@ -31,6 +37,26 @@ func TestStoredProcedure(t *testing.T) {
 		u.write("new/window.yaml", read(u, u.dir, "window.yaml"))
 		require.Regexp(u, `to run with those steps: .* -i \S+ -f \S+incident.yaml -f \S+new/window.yaml --set keep_backups=3\n`,
 			u.run(u.now, "plan --set force=true -i new/inventory.yaml").stderr)
+	})
+}
+
+// TestStoredDateOfAProcedure moves the stored date into the past, so that the log of the run cannot stand in for it.
+func TestStoredDateOfAProcedure(t *testing.T) {
+	eachReleaseSince(t, "0.14.0", func(u *upgrade) {
+		u.masters("--try")
+		u.write("window.yaml", "{version: 1, insert: [{at: before_run, steps: [{id: window, action: assert, with: {that: true}}]}]}")
+		u.want(0, u.old, "run --yes --set keep_backups=3"+inWindow)
+		file := glob(u, u.dir, "runs/.status/*.json")[0]
+		date := regexp.MustCompile(`"date": ?"[^"]+"`)
+		require.Len(u, date.FindAllString(read(u, file), -1), 1)
+		const past = `"date": "2020-02-03T12:00:00Z"`
+		require.NoError(u, os.WriteFile(file, []byte(date.ReplaceAllString(read(u, file), past)), 0o600))
+		old := u.fields(read(u, file))
+
+		require.Regexp(u, `Renew as on 3 Feb 2020:\n +certbook run .*window.yaml --set keep_backups=3`,
+			u.want(3, u.now, "check --warn 400d"+hosts).stdout)
+		u.keeps("the procedures", old.below(".site"), u.fields(read(u, file)))
+		require.Contains(u, read(u, file), "2020-02-03T12:00:00Z")
 	})
 }
 
