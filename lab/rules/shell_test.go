@@ -105,6 +105,7 @@ var byLine = map[string]string{
 	"actions/internal/hostio/startinputs/unit.go readLoadedUnit":  "properties of a unit, and flags without newlines",
 	"actions/restart/service_dependents.go runningDependents":     "names of units",
 	"actions/internal/hostio/issue/possession.go SignWithKeyOf":   "signatures in base64",
+	"actions/internal/steps/othercerts/shared_key.go readCertsIn": "find leaves out names with a newline",
 	"actions/object/record.go readRecord":                         "three fixed words, and numbers in a directory of root's",
 	"actions/gate/obstacles.go obstacles":                         "numbers, and command lines without newlines",
 	"actions/gate/preflight.go judge":                             "numbers, and paths of root's",

@@ -96,7 +96,7 @@ func (c *Certificate) findUnlisted(ctx context.Context, p engine.Probe, listed [
 	for _, f := range append(keyFiles, c.file) {
 		dirs = append(dirs, path.Dir(realPath(f)))
 	}
-	files, err := readCertificatesIn(ctx, p, slices.Compact(slices.Sorted(slices.Values(dirs))))
+	files, err := readCertsIn(ctx, p, slices.Compact(slices.Sorted(slices.Values(dirs))))
 	if err != nil {
 		return nil, err
 	}
@@ -125,12 +125,12 @@ func (c *Certificate) findUnlisted(ctx context.Context, p engine.Probe, listed [
 	return slices.DeleteFunc(names, func(name string) bool { return isListed[inodes[name]] }), err
 }
 
-// readCertificatesIn returns the PEM certificates directly in some directories. No other file leaves the host.
-func readCertificatesIn(ctx context.Context, p engine.Probe, dirs []string) (map[string]engine.File, error) {
+// readCertsIn returns the PEM certificates directly in some directories. No other file leaves the host.
+func readCertsIn(ctx context.Context, p engine.Probe, dirs []string) (map[string]engine.File, error) {
 	var names []string
 	for _, dir := range dirs {
 		out, err := p.Query(ctx, engine.Command{Argv: []string{
-			"find", "-L", p.Path(dir), "-maxdepth", "1", "-type", "f", "-size", "-1024k",
+			"find", "-L", p.Path(dir), "-maxdepth", "1", "-type", "f", "-size", "-1024k", "!", "-name", "*\n*",
 			"-exec", "grep", "-l", "-e", "-----BEGIN CERTIFICATE-----", "--", "{}", "+",
 		}})
 		if err != nil && !errors.As(err, new(*engine.ExitError)) { // grep fails if it finds nothing.
