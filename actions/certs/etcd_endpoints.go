@@ -24,13 +24,15 @@ type externalEtcd struct {
 	Certificates []Certificate `expr:"certificates" doc:"those certificates; at the end of a run, only the ones that no other step has listed" json:"certificates,omitempty"`
 	Hosts        int           `expr:"hosts" doc:"how many other hosts of the inventory may be etcd members" json:"hosts,omitempty"`
 	Playbook     string        `expr:"playbook" doc:"the built-in playbook that fits the files of this node: external-etcd or systemd-etcd" json:"playbook,omitempty"`
+
+	silent []trust.Untried // It has a note for each endpoint that does not answer. The outputs have those with the other notes.
 }
 
-// lookAtEtcd shakes hands with the endpoints of an external etcd. It also returns a note for each one that does not answer.
-func lookAtEtcd(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (etcd externalEtcd, silent []trust.Untried) {
+// lookAtEtcd shakes hands with the endpoints of an external etcd.
+func lookAtEtcd(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (etcd externalEtcd) {
 	etcd.Endpoints = endpoints.Of(p, layout)
 	if len(etcd.Endpoints) == 0 {
-		return etcd, nil
+		return etcd
 	}
 	etcd.Playbook = advice.ExternalEtcd
 	if layout.EtcdDir() != "" {
@@ -45,7 +47,7 @@ func lookAtEtcd(ctx context.Context, p engine.Probe, layout kube.Layout, now tim
 	for _, answer := range endpoints.Ask(ctx, p, etcd.Endpoints) {
 		address := trust.Clip(answer.Address)
 		if answer.Err != nil {
-			silent = append(silent, trust.Untried{
+			etcd.silent = append(etcd.silent, trust.Untried{
 				What: display.Message("etcd at %s", address),
 				Why:  display.Message("etcd at %s has shown no certificate: %s", address, trust.Clip(answer.Err.Error())),
 			})
@@ -61,7 +63,7 @@ func lookAtEtcd(ctx context.Context, p engine.Probe, layout kube.Layout, now tim
 		etcd.Certificates = append(etcd.Certificates, row)
 		etcd.Answered++
 	}
-	return etcd, silent
+	return etcd
 }
 
 // DueAtEndpoint returns when a certificate becomes due that was only seen at an endpoint of etcd. That is not before the

@@ -201,7 +201,7 @@ func (a *VerifyCerts) lookFurther(ctx context.Context, p engine.Probe, layout ku
 		})
 	}
 	_ = node.Parallel(requests...) // Each of them reports its errors as findings.
-	proofs.Cluster.Untried = slices.Concat(proofs.Cluster.Untried, others.Untried)
+	proofs.Cluster.Untried = slices.Concat(proofs.Cluster.Untried, others.Untried, proofs.Etcd.silent)
 	proofs.Cluster.Warnings = others.Warnings
 	a.search, a.secretsErr = others.Search, others.Err
 	return slices.Concat(ofClusterInfo, ofKubelet, elsewhere, ofConnections, others.Findings)
@@ -225,7 +225,6 @@ func (a *VerifyCerts) gatherProofs(ctx context.Context, p engine.Probe, layout k
 		}
 	}
 	var ports, processes []node.Use
-	var silentEtcd []trust.Untried
 	requests := []func() error{
 		func() error { ports = portUses(ctx, p, layout, manifests, now); return nil },
 		func() (err error) { // A check has done this once already, in askAhead.
@@ -239,10 +238,9 @@ func (a *VerifyCerts) gatherProofs(ctx context.Context, p engine.Probe, layout k
 	}
 	if slices.Contains(a.Components, kube.APIServer) && !a.onlyHost {
 		requests = append(requests, func() error { proofs.Cluster = clusterview.Look(ctx, p, layout, now); return nil })
-		requests = append(requests, func() error { proofs.Etcd, silentEtcd = lookAtEtcd(ctx, p, layout, now); return nil })
+		requests = append(requests, func() error { proofs.Etcd = lookAtEtcd(ctx, p, layout, now); return nil })
 	}
 	processErr = node.Parallel(requests...)
-	proofs.Cluster.Untried = slices.Concat(proofs.Cluster.Untried, silentEtcd)
 	proofs.Uses = append(ports, processes...)
 	for _, use := range proofs.Uses {
 		switch kube.Usage(use.State) {
