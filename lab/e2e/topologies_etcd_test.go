@@ -26,7 +26,7 @@ func TestExternalEtcd(t *testing.T) {
 
 	refused := play(t, "--set", "exchange="+t.TempDir(), "--set", dueElsewhere)
 	require.Equal(t, 3, refused.code, refused.stderr)
-	require.Contains(t, refused.stderr, "certbook run external-etcd")
+	require.Contains(t, refused.stderr, "the playbook external-etcd does this")
 	require.Equal(t, before, pkiFiles(t))
 
 	exchange := filepath.Join(t.TempDir(), "exchange")
@@ -214,7 +214,7 @@ func requireKeysStayed(t *testing.T, onController string) {
 			require.Empty(t, copies, "%s has a key of %s", n.Host, owner.Host)
 		}
 	}
-	keys, _ := exec.CommandContext(t.Context(), "grep", "-rls", "-e", "-----BEGIN.*PRIVATE KEY", onController, filepath.Join(dir, "runs")).Output()
+	keys, _ := exec.CommandContext(t.Context(), "grep", "-rls", "-e", "-----BEGIN [A-Z ]*PRIVATE KEY", onController, filepath.Join(dir, "runs")).Output()
 	require.Empty(t, string(keys), "no key comes to the controller")
 }
 
