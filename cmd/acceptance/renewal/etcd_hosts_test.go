@@ -139,7 +139,6 @@ func TestMemberWithTheCAKeySignsForTheOthers(t *testing.T) {
 	t.Parallel()
 	s := newSplitSandbox(t, 10*nodetest.Day)
 	nodetest.Put(t, filepath.Join(s.Dir, "m2/etc/kubernetes/admin.conf"), nodetest.Text(t, filepath.Join(s.Dir, "m1/etc/kubernetes/admin.conf")), 0o600)
-	before := s.KubernetesFiles()
 
 	var found struct {
 		Hosts []struct {
@@ -150,7 +149,9 @@ func TestMemberWithTheCAKeySignsForTheOthers(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(s.ends(3, "check", "-o", "json")), &found))
 	require.Len(t, found.Hosts, 3)
 	require.NotContains(t, fmt.Sprint(found.Hosts[0]), "etcd-server", "the members have listed their own certificates")
-	require.Equal(t, "[{{external-etcd}} {{renew}}]", fmt.Sprint(found.Route))
+	require.Equal(t, "[{{external-etcd}} {{renew}} {{}}]", fmt.Sprint(found.Route), "the copy of admin.conf on m2 is left to a person")
+	s.remove("m2", "etc/kubernetes/admin.conf")
+	before := s.KubernetesFiles()
 
 	require.Contains(t, s.ends(0, "plan", "external-etcd"), "m2, m3")
 	renewal := s.ends(3, "run", "external-etcd", "--yes") // The master is still due.
@@ -161,7 +162,9 @@ func TestMemberWithTheCAKeySignsForTheOthers(t *testing.T) {
 	require.NoFileExists(t, s.PKI("m2", "etcd/ca.key"))
 	require.NotContains(t, s.ends(3, "check"), "m2", "nothing of etcd is due, so its hosts are not read")
 
-	code, stdout, stderr := clitest.Certbook(t, "rollback", regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(renewal), "--yes", "--run-dir", s.Runs)
+	// The gate would take the endpoints on the loopback address for a member that m1 has lost.
+	run := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(renewal)
+	code, stdout, stderr := clitest.Certbook(t, "rollback", run, "--yes", "--set", "health_gate=false", "--run-dir", s.Runs)
 	require.Zero(t, code, stderr)
 	require.Equal(t, before, s.KubernetesFiles())
 	require.NotContains(t, stdout, "renews them again")
