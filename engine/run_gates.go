@@ -9,7 +9,6 @@ import (
 	"certbook/engine/internal/hooks"
 	"certbook/engine/language"
 	"certbook/schema/display"
-	"certbook/schema/lazy"
 )
 
 // A closed gate holds work back in one of two ways. It postpones (Result.Postponed): the steps that it guards are
@@ -95,18 +94,12 @@ func (s *stepRun) warningsOfSkippedGate() []string {
 	if when == nil || s.step.guarding == notAGate {
 		return nil
 	}
-	env := s.source().values(when)
-	value, err := when.Eval(env)
-	isOmittedOutput := plainOutput().MatchString(when.Text) && len(when.OmittedOutputs(env)) > 0
-	if (value != nil || err != nil) && !isOmittedOutput {
+	if value, err := when.Eval(s.source().values(when)); value != nil || err != nil {
 		return s.warningsOfOmittedOutputs(when)
 	}
 	return []string{display.Message("%s: the condition has no value, so the gate %s is open; if you mean that, write (%s) ?? false; "+
 		"with ?? true, the gate applies instead", when.Pos, s.step.ID, when.Text)}
 }
-
-// plainOutput matches an expression that is nothing but an output of a step.
-var plainOutput = lazy.Regexp(`^\s*steps(\??\.\w+)+\s*$`)
 
 // warningsOfOpenGate returns warnings if the step is a gate that has run, and may only be open for lack of an output.
 func (s *stepRun) warningsOfOpenGate(status Status, res Result) []string {
@@ -124,7 +117,7 @@ func (s *stepRun) warningsOfOmittedOutputs(exprs ...*language.Expression) (warni
 		}
 		for _, name := range e.OmittedOutputs(s.source().values(e)) {
 			warnings = appendNew(warnings, display.Message("%s: the output %s has no value, because the plug-in has not printed it; "+
-				"it counts as empty, and the gate %s is open; give that output a default with ??", e.Pos, name, s.step.ID))
+				"it counts as empty, and the gate %s is open; let the plug-in print it, even if it is empty", e.Pos, name, s.step.ID))
 		}
 	}
 	slices.Sort(warnings)

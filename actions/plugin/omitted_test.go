@@ -52,22 +52,22 @@ func TestGateWarnsOfAnOmittedOutput(t *testing.T) {
 		gate, warning string
 		isClosed      bool
 	}{
-		{gate: postponeIf("steps.today.frozen"), warning: "the condition has no value, so the gate gate is open"},
-		{gate: postponeIf("steps.today?.frozen"), warning: "the condition has no value"},
+		{gate: postponeIf("steps.today.frozen"), warning: "the output frozen has no value"},
+		{gate: postponeIf("steps.today?.frozen"), warning: "the output frozen has no value"},
 		{gate: postponeIf(`steps.today.state == "frozen"`), warning: "the output state has no value"},
 		{gate: postponeIf("hosts.m1.steps.today.count > 0"), warning: "the output count has no value"},
 		{gate: "action: assert, with: {that: '${!steps.today.frozen}', attention: true}", warning: "the output frozen has no value"},
 		{gate: postponeIf("(steps.today.frozen) ?? false")},
-		{gate: postponeIf("(steps.today.count > 0) ?? false")},
+		{gate: postponeIf("(steps.today?.count ?? 0) > 0")},
 		{gate: postponeIf("steps.today.failed && steps.today.frozen")},
-		{gate: postponeIf("(steps.today.frozen) ?? true"), isClosed: true},
-		{gate: postponeIf(`(steps.today.state ?? "frozen") == "frozen"`), isClosed: true},
-		{gate: postponeIf("hosts.m1.steps.today.frozen ?? true"), isClosed: true},
+		{gate: postponeIf("(steps.today.frozen) ?? true"), warning: "the output frozen has no value"},
+		{gate: postponeIf(`(steps.today.state ?? "frozen") == "frozen"`), warning: "the output state has no value"},
+		{gate: postponeIf("!(steps.today?.frozen ?? true)"), isClosed: true},
 	} {
 		for _, answer := range []string{"", `{"outputs": {}}`, `{"outputs": {"frozen": null, "state": null}}`, complete} {
 			steps := runPlan(t, gatedPlan(t, answer, c.gate))
 			note := c.gate + " after " + answer
-			require.Equal(t, c.isClosed && answer != complete, steps[1].Postponed != "", note)
+			require.Equal(t, c.isClosed, steps[1].Postponed != "", note)
 			if c.warning == "" || answer == complete {
 				require.Empty(t, steps[1].Warnings, note)
 			} else {
@@ -79,7 +79,13 @@ func TestGateWarnsOfAnOmittedOutput(t *testing.T) {
 }
 
 func TestOmittedOutputStillCountsAsEmpty(t *testing.T) {
-	const that = `steps.today.frozen && steps.today.count == 0 && steps.today.state == ""`
-	steps := runPlan(t, gatedPlan(t, `{"outputs": {"frozen": true}}`, "action: assert, with: {that: '${"+that+"}'}"))
-	require.Empty(t, steps[1].Warnings, "this step is no gate")
+	for _, that := range []string{
+		`steps.today.frozen && steps.today.count == 0 && steps.today.state == ""`,
+		`(steps.today?.count ?? 7) == 0 && (hosts.m1.steps.today.state ?? "other") == ""`,
+		`steps.today?.count != nil`,
+		`len(gather("today.count")) == 1`,
+	} {
+		steps := runPlan(t, gatedPlan(t, `{"outputs": {"frozen": true}}`, "action: assert, with: {that: '${"+that+"}'}"))
+		require.Empty(t, steps[1].Warnings, "this step is no gate")
+	}
 }

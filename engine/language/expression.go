@@ -192,21 +192,9 @@ const Fallback = "fallback environment"
 
 // Eval evaluates the expression in env. Errors begin with its position and text.
 func (e *Expression) Eval(env map[string]any) (any, error) {
-	reads := e.checkUnknownOutputs(env)
-	if reads.problem != nil {
-		return nil, reads.problem
+	if err := e.checkUnknownOutputs(env); err != nil {
+		return nil, err
 	}
-	if len(reads.withDefault) > 0 {
-		// In (steps.a.count > 0) ?? false, the comparison fails without a count. The output then counts as empty.
-		if v, err := e.run(withoutOmitted(env, reads.withDefault)); err == nil {
-			return v, nil
-		}
-	}
-	return e.run(env)
-}
-
-// run runs the program of the expression in env, or else in its fallback.
-func (e *Expression) run(env map[string]any) (any, error) {
 	v, err := expr.Run(e.program, env)
 	if other, ok := env[Fallback].(func(map[string]any) map[string]any); ok && (err != nil || v == nil && len(e.Requires) > 0) {
 		v, err = expr.Run(e.program, other(env))

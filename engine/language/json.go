@@ -65,7 +65,9 @@ func withTextKeys(value any) any {
 	}
 	byText := map[string]any{}
 	for key, item := range mapping.Seq2() {
-		byText[fmt.Sprint(key)] = withTextKeys(item.Interface())
+		if _, isNote := item.Interface().(map[string]Unknown); !isNote { // The engine's note is no output of a step.
+			byText[fmt.Sprint(key)] = withTextKeys(item.Interface())
+		}
 	}
 	return byText
 }

@@ -19,7 +19,7 @@ import (
 type Unknown struct {
 	Reason      string
 	IsTruncated bool // The output exists, so not even a default may stand in for it.
-	IsOmitted   bool // A plug-in has not printed it. It counts as empty, unless the expression has a default.
+	IsOmitted   bool // A plug-in has not printed it. Expressions read it as empty.
 }
 
 // UnknownOutputs is the key under which the result of a step has a map[string]Unknown, by the names of the outputs.
@@ -28,86 +28,48 @@ const UnknownOutputs = "unknown outputs"
 // checkFunction is the name of a function that no document can call.
 const checkFunction = "check output"
 
-// unknownReads is what an expression has read of the outputs that are unknown.
-type unknownReads struct {
-	takenForEmpty []string // It has read these omitted outputs without a default.
-	withDefault   []string // It has a default for these omitted outputs.
-	problem       error    // It has read an output that it must not read.
+// checkUnknownOutputs returns an error if evaluating the expression reads an output that is unknown.
+func (e *Expression) checkUnknownOutputs(env map[string]any) error {
+	_, err := e.tryUnknownOutputs(env)
+	return err
 }
 
-// OmittedOutputs returns the names of the omitted outputs that the expression takes for empty in env.
+// OmittedOutputs returns the names of the omitted outputs that the expression reads in env. It leaves out those for
+// which the expression has an empty default, because their author has expected that.
 func (e *Expression) OmittedOutputs(env map[string]any) []string {
-	return e.checkUnknownOutputs(env).takenForEmpty
+	omitted, _ := e.tryUnknownOutputs(env) // Eval reports the error.
+	return omitted
 }
 
-// checkUnknownOutputs finds out which unknown outputs are read by evaluating the expression.
-func (e *Expression) checkUnknownOutputs(env map[string]any) (reads unknownReads) {
+// tryUnknownOutputs evaluates the expression with a check in front of each name.
+func (e *Expression) tryUnknownOutputs(env map[string]any) (omitted []string, problem error) {
 	if !e.mayReadUnknownOutput(env) {
-		return reads
+		return nil, nil
 	}
+	withDefault, withEmptyDefault := e.optionalReads()
 	check := func(arguments ...any) (any, error) {
-		result, name, hasDefault := arguments[0], arguments[1].(string), arguments[2].(bool)
+		result, name, offset := arguments[0], arguments[1].(string), arguments[2].(int)
 		switch unknown, isUnknown := unknownOutputsOf(result)[name]; {
-		case !isUnknown:
-		case unknown.IsOmitted && hasDefault:
-			reads.withDefault = append(reads.withDefault, name)
-			result = resultWithout(result, []string{name})
+		case !isUnknown, unknown.IsOmitted && withEmptyDefault[offset]:
 		case unknown.IsOmitted:
-			reads.takenForEmpty = append(reads.takenForEmpty, name)
-		case unknown.IsTruncated || !hasDefault:
-			reads.problem = fmt.Errorf("%s: %q cannot read %s: %s", e.Pos, e.Text, name, unknown.Reason)
+			omitted = append(omitted, name)
+		case unknown.IsTruncated || !withDefault[offset]:
+			problem = fmt.Errorf("%s: %q cannot read %s: %s", e.Pos, e.Text, name, unknown.Reason)
 		}
-		return result, reads.problem
+		return result, problem
 	}
 	program, err := CompileProgram(e.code, slices.Concat(e.options, []expr.Option{
-		expr.Function(checkFunction, check), expr.Patch(outputChecker{e.optionalReads()}), expr.MaxNodes(0), expr.AsAny(),
+		expr.Function(checkFunction, check), expr.Patch(outputChecker{}), expr.MaxNodes(0), expr.AsAny(),
 	})...)
 	if err != nil {
-		return unknownReads{problem: fmt.Errorf("%s: %q: %s", e.Pos, e.Text, Reason(err))}
+		return nil, fmt.Errorf("%s: %q: %s", e.Pos, e.Text, Reason(err))
 	}
 	_, err = expr.Run(program, env)
 	// Like Eval, the trial is repeated with empty outputs for the skipped steps. It may get further then.
-	if other, ok := env[Fallback].(func(map[string]any) map[string]any); ok && err != nil && reads.problem == nil {
+	if other, ok := env[Fallback].(func(map[string]any) map[string]any); ok && err != nil && problem == nil {
 		_, _ = expr.Run(program, other(env)) // The real evaluation reports any other error.
 	}
-	return reads
-}
-
-// withoutOmitted returns a copy of an environment that lacks some outputs where they were omitted, so that defaults apply.
-func withoutOmitted(env map[string]any, names []string) map[string]any {
-	onHost := func(host map[string]any) map[string]any {
-		results, _ := host["steps"].(map[string]any)
-		steps := map[string]any{}
-		for id, result := range results {
-			steps[id] = resultWithout(result, names)
-		}
-		host = maps.Clone(host)
-		host["steps"] = steps
-		return host
-	}
-	env = onHost(env)
-	all, _ := env["hosts"].(map[string]any)
-	hosts, list := map[string]any{}, []any{}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		hosts[name] = onHost(all[name].(map[string]any))
-		list = append(list, hosts[name])
-	}
-	env["hosts"], env[HostList] = hosts, list
-	return env
-}
-
-// resultWithout returns a copy of the result of a step without those of some outputs that it has omitted. A step with
-// each keeps its lists, because they also have the outputs of the other items.
-func resultWithout(result any, names []string) map[string]any {
-	values, _ := result.(map[string]any)
-	values = maps.Clone(values)
-	for _, name := range names {
-		items, _ := values[name].([]any)
-		if unknownOutputsOf(result)[name].IsOmitted && len(items) == 0 {
-			delete(values, name)
-		}
-	}
-	return values
+	return omitted, problem
 }
 
 // mayReadUnknownOutput reports whether the expression names a step that has an unknown output on some host.
@@ -136,34 +98,52 @@ func unknownOutputsOf(result any) map[string]Unknown {
 
 // optionalReads returns the offsets of the names that the expression can do without, such as X in X ?? Y. expr
 // parses the text itself for the trial, so only their offsets identify the nodes there.
-func (e *Expression) optionalReads() map[int]bool {
+func (e *Expression) optionalReads() (withDefault map[int]bool, withEmptyDefault emptyDefaults) {
 	tree, _ := parser.Parse(e.code) // Compile has parsed it before.
 	for _, visitor := range e.rewrites {
 		ast.Walk(&tree.Node, visitor)
 	}
 	var nodes optional
 	ast.Walk(&tree.Node, &nodes)
-	offsets := map[int]bool{}
+	withDefault, withEmptyDefault = map[int]bool{}, emptyDefaults{}
 	for node := range nodes {
-		offsets[node.Location().From] = true
+		withDefault[node.Location().From] = true
 	}
-	return offsets
+	ast.Walk(&tree.Node, withEmptyDefault)
+	return withDefault, withEmptyDefault
 }
 
-// outputChecker replaces each X.name by check(X, "name", hasDefault).name.
-type outputChecker struct{ withDefault map[int]bool }
+// emptyDefaults has the offset of each name with an empty default, as in X.name ?? false.
+type emptyDefaults map[int]bool
 
 // Visit implements ast.Visitor.
-func (c outputChecker) Visit(node *ast.Node) {
+func (offsets emptyDefaults) Visit(node *ast.Node) {
+	binary, ok := (*node).(*ast.BinaryNode)
+	if !ok || binary.Operator != "??" || !slices.Contains([]string{"false", "0", `""`, "[]", "{}"}, binary.Right.String()) {
+		return
+	}
+	left := binary.Left
+	if chain, ok := left.(*ast.ChainNode); ok {
+		left = chain.Node
+	}
+	if member, ok := left.(*ast.MemberNode); ok {
+		offsets[member.Property.Location().From] = true
+	}
+}
+
+// outputChecker replaces each X.name by check(X, "name", offset).name.
+type outputChecker struct{}
+
+// Visit implements ast.Visitor.
+func (outputChecker) Visit(node *ast.Node) {
 	member, ok := (*node).(*ast.MemberNode)
 	if !ok || member.Method {
 		return
 	}
 	if name, ok := member.Property.(*ast.StringNode); ok {
-		hasDefault := c.withDefault[name.Location().From]
 		member.Node = &ast.CallNode{
 			Callee:    &ast.IdentifierNode{Value: checkFunction},
-			Arguments: []ast.Node{member.Node, &ast.StringNode{Value: name.Value}, &ast.BoolNode{Value: hasDefault}},
+			Arguments: []ast.Node{member.Node, &ast.StringNode{Value: name.Value}, &ast.IntegerNode{Value: name.Location().From}},
 		}
 	}
 }
