@@ -27,8 +27,8 @@ func (c *Certificate) isDue(look Look) bool {
 	return c.StateAt(look.Now, look.Before) != kube.OK || look.force && !c.entry.External
 }
 
-// refuseSharedKeys gives a problem to the certificates whose key files are one file, if one of them is due. keys has
-// the public keys by path.
+// refuseSharedKeys gives a problem to two certificates that share only one of their two files through a symbolic link,
+// if one of them is due. A renewal parts hard links safely. keys has the public keys by path.
 func refuseSharedKeys(ctx context.Context, p engine.Probe, certs []*Certificate, keys map[string][]byte, look Look) error {
 	entriesWith := map[string]int{} // by public key
 	for _, c := range certs {
@@ -37,22 +37,40 @@ func refuseSharedKeys(ctx context.Context, p engine.Probe, certs []*Certificate,
 	var alike []string
 	for _, c := range certs {
 		if key := keys[c.KeyPath]; len(key) > 0 && entriesWith[string(key)] > 1 {
-			alike = append(alike, c.KeyPath)
+			alike = append(alike, c.Path, c.KeyPath)
 		}
 	}
-	inodes, err := readInodes(ctx, p, alike)
+	targets, err := readTargets(ctx, p, alike)
 	if err != nil {
 		return err
 	}
+	isOneFile := func(a, b string) bool {
+		x, y := targets[a], targets[b]
+		return x.Kind == record.File && inodeOf(x) == inodeOf(y) && (x.Path == y.Path || !x.Inode.HasHardLinks())
+	}
 	for _, c := range certs {
 		for _, other := range certs {
-			isShared := other != c && inodes[c.KeyPath] != "" && inodes[c.KeyPath] == inodes[other.KeyPath]
-			if isShared && c.Problem == nil && (c.isDue(look) || other.Leaf() != nil && other.isDue(look)) {
+			isDue := c.Problem == nil && (c.isDue(look) || other.Leaf() != nil && other.isDue(look))
+			if other == c || !isDue {
+				continue
+			}
+			switch sharesKey, sharesCertificate := isOneFile(c.KeyPath, other.KeyPath), isOneFile(c.Path, other.Path); {
+			case sharesKey && !sharesCertificate:
 				c.Problem = c.sharesKeyWith(other)
+			case sharesCertificate && !sharesKey:
+				c.Problem = c.sharesCertificateWith(other)
 			}
 		}
 	}
 	return nil
+}
+
+func (c *Certificate) sharesCertificateWith(other *Certificate) *engine.Finding {
+	why := display.Message("it is the same file as %s, but a renewal would give %s and %s different keys", other.Path, c.KeyPath, other.KeyPath)
+	return &engine.Finding{
+		What: display.Message("%s cannot be renewed: %s", c.Path, why),
+		Cure: display.Message("replace one of the two keys by a symbolic link to the other"),
+	}
 }
 
 func (c *Certificate) sharesKeyWith(other *Certificate) *engine.Finding {
@@ -63,8 +81,8 @@ func (c *Certificate) sharesKeyWith(other *Certificate) *engine.Finding {
 	}
 }
 
-// readInodes returns the device and the inode of the files to which some paths lead. It leaves out the missing ones.
-func readInodes(ctx context.Context, p engine.Probe, paths []string) (map[string]string, error) {
+// readTargets returns the files to which some paths lead. It leaves out the missing ones.
+func readTargets(ctx context.Context, p engine.Probe, paths []string) (map[string]record.Found, error) {
 	files, err := record.ReadFiles(ctx, p, paths)
 	if err != nil {
 		return nil, err
@@ -74,14 +92,16 @@ func readInodes(ctx context.Context, p engine.Probe, paths []string) (map[string
 		targets = append(targets, realPath(f))
 	}
 	found, err := record.Read(ctx, p, targets...)
-	inodes := map[string]string{}
+	byPath := map[string]record.Found{}
 	for name, f := range files {
 		if entry := found[realPath(f)]; entry.Kind == record.File {
-			inodes[name] = entry.Device + ":" + entry.Inode.Number
+			byPath[name] = entry
 		}
 	}
-	return inodes, err
+	return byPath, err
 }
+
+func inodeOf(f record.Found) string { return f.Device + ":" + f.Inode.Number }
 
 func realPath(f engine.File) string { return cmp.Or(f.Target, f.Path) }
 
@@ -116,13 +136,13 @@ func (c *Certificate) findUnlisted(ctx context.Context, p engine.Probe, listed [
 	for _, other := range listed {
 		own = append(own, other.Path)
 	}
-	inodes, err := readInodes(ctx, p, slices.Concat(names, own))
+	targets, err := readTargets(ctx, p, slices.Concat(names, own))
 	isListed := map[string]bool{} // It goes by inode. Package issue looks after the links to a listed file.
 	for _, name := range own {
-		isListed[inodes[name]] = true
+		isListed[inodeOf(targets[name])] = true
 	}
 	slices.Sort(names)
-	return slices.DeleteFunc(names, func(name string) bool { return isListed[inodes[name]] }), err
+	return slices.DeleteFunc(names, func(name string) bool { return isListed[inodeOf(targets[name])] }), err
 }
 
 // readCertsIn returns the PEM certificates directly in some directories. No other file leaves the host.

@@ -35,12 +35,16 @@ func TestSharedKey(t *testing.T) {
 		force         bool
 		left, renewed []string
 	}{
-		"a symbolic link":    {link: symlink, daysOfWeb: 9, left: both},
-		"a hard link":        {link: "ln web/tls.key vip/", daysOfWeb: 9, left: both},
-		"links to one file":  {link: "mv web/tls.key .; ln -s ../tls.key web/; ln -s ../tls.key vip/", daysOfWeb: 9, left: both},
-		"forced":             {link: symlink, daysOfWeb: 200, force: true, left: both},
-		"neither is due":     {link: symlink, daysOfWeb: 200},
-		"a copy of that key": {link: "cp web/tls.key vip/", daysOfWeb: 9, renewed: both[:1]},
+		"a symbolic link":      {link: symlink, daysOfWeb: 9, left: both},
+		"a hard link":          {link: "ln web/tls.key vip/", daysOfWeb: 9, renewed: both[:1]},
+		"links to both files":  {link: symlink + "; ln -sf ../web/tls.crt vip/", daysOfWeb: 9, renewed: both},
+		"hard links to both":   {link: "ln -f web/tls.* vip/", daysOfWeb: 9, renewed: both},
+		"a linked certificate": {link: "ln web/tls.key vip/; ln -sf ../web/tls.crt vip/", daysOfWeb: 9, left: both},
+		"two kinds of links":   {link: symlink + "; ln -f web/tls.crt vip/", daysOfWeb: 9, left: both},
+		"links to one file":    {link: "mv web/tls.key .; ln -s ../tls.key web/; ln -s ../tls.key vip/", daysOfWeb: 9, left: both},
+		"forced":               {link: symlink, daysOfWeb: 200, force: true, left: both},
+		"neither is due":       {link: symlink, daysOfWeb: 200},
+		"a copy of that key":   {link: "cp web/tls.key vip/", daysOfWeb: 9, renewed: both[:1]},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -62,7 +66,7 @@ func TestSharedKey(t *testing.T) {
 			require.Empty(t, res.Warnings)
 			require.Len(t, res.Findings, len(test.left))
 			for i, file := range test.left {
-				require.Contains(t, res.Findings[i].What, file+" cannot be renewed: it shares its key with")
+				require.Regexp(t, file+" cannot be renewed: it (shares its key with|is the same file as)", res.Findings[i].What)
 			}
 			s.shell(t, `for d in web vip; do [ "$(openssl x509 -in $d/tls.crt -noout -pubkey)" = "$(openssl pkey -in $d/tls.key -pubout)" ]; done`)
 		})
