@@ -14,34 +14,42 @@ import (
 
 // leavesToOtherHost reports whether a later step has "once", and another host runs it. s is the opener of a hook point.
 // In doubt the answer is false, because a hook must rather run once too often.
-func (s *stepRun) leavesToOtherHost(later *stepRun) bool {
+// If the answer depends on gates, it is true, and unlessHeld has the hosts that would all have to be held back.
+func (s *stepRun) leavesToOtherHost(later *stepRun) (leaves bool, unlessHeld []string) {
 	if !later.step.Once {
-		return false
+		return false, nil
 	}
 	s.mu.Lock()
 	ranOn := s.ranOn[later.step.ID]
 	s.mu.Unlock()
 	if ranOn != "" {
-		return ranOn != s.h.name
+		return ranOn != s.h.name, nil
 	}
 
 	// The hooks of this host may be needed for what an earlier host of its batch has yet to do, such as fetching a file.
 	// The hooks of the whole run need no such care, because the earlier host wakes them itself.
 	if s.step.placed.Place != hooks.LookAhead {
-		return false
+		return false, nil
 	}
 	if s.outlivesFailuresBefore(later) { // The earlier host may fail before the step, which then falls to this one.
-		return false
+		return false, nil
 	}
 	for _, name := range later.play.Hosts() {
 		if name == s.h.name {
 			break
 		}
-		if later.wouldRunOn(name) && !s.mayPostponeAlone(name, later) {
-			return slices.Contains(s.play.Hosts(), name) // A host outside the play of the hook point wakes no hooks.
+		if !later.wouldRunOn(name) || later.reasonOn(name) != "" {
+			continue
 		}
+		if !slices.Contains(s.play.Hosts(), name) { // A host outside the play of the hook point wakes no hooks.
+			return false, nil
+		}
+		if !s.mayPostponeAlone(name, later) {
+			return true, nil
+		}
+		unlessHeld = append(unlessHeld, name)
 	}
-	return false
+	return len(unlessHeld) > 0, unlessHeld
 }
 
 // outlivesFailuresBefore reports whether the run may get from this step to a later one although a host fails in between.

@@ -109,7 +109,9 @@ func TestOnceWakesHooksIfAGateMayPostponeItsFirstHostAlone(t *testing.T) {
 		"m1 is postponed":           {noEarlyGate, gate("host.name == 'm1'"), "m1/a", "m2 say notice, m2 set a"},
 		"m1 is postponed again":     {noEarlyGate, gate("host.name == 'm1'"), "m2/a", ""},
 		"a variable postpones m1":   {noEarlyGate, gate("string(vars.own) == 'g'"), "m1/a", "m2 say notice, m2 set a"},
-		"a result may postpone m1":  {noEarlyGate, gate("steps.look.failed"), "m1/a", "m2 say notice"},
+		"a result may postpone m1":  {noEarlyGate, gate("steps.look.failed"), "m1/a", ""},
+		"a result postpones m1":     {noEarlyGate, gate("!steps.look.failed && host.name == 'm1'"), "m1/a", "m2 say notice, m2 set a"},
+		"it postpones m1 again":     {noEarlyGate, gate("!steps.look.failed && host.name == 'm1'"), "m2/a", ""},
 		"m3 is postponed":           {noEarlyGate, gate("host.name == 'm3'"), "m1/a", ""},
 		"the gate is for all hosts": {noEarlyGate, gate("steps.ask.failed"), "m1/a", ""},
 		"the gate has once":         {noEarlyGate, "{id: gate, action: later, once: true, when: steps.look.failed}", "m1/a", ""},
@@ -136,4 +138,31 @@ func TestGateWithOnceMayBeOpenedByAnotherHost(t *testing.T) {
   steps: [{id: gate, action: later, once: true, with: {open: "${host.name == 'm1'}"}}, {id: a, action: set, with: {key: a}}]
 `, hooksThatSpeak)
 	require.Equal(t, "m2 say notice, m2 set a", w.did())
+}
+
+// TestOnceBehindAGateThatCannotBeForeseen has a gate that reads the result of a step on another machine.
+func TestOnceBehindAGateThatCannotBeForeseen(t *testing.T) {
+	const plays = `plays:
+- {name: begin, hosts: masters, steps: [{place: before_run}]}
+- name: work
+  hosts: masters
+  steps:
+  - {id: ask, action: look, on: m3}
+  - {id: gate, action: later, when: "!steps.ask.failed && host.name == '%s'"}
+  - {id: a, action: set, once: true, with: {key: a}}
+`
+	const noHooks = "version: 1\ninsert: [{at: after_run, steps: [{id: last, action: look}]}]"
+	for name, c := range map[string]struct{ closedOn, done, hooks, want string }{
+		"an idle run wakes no hook":       {"m3", "m1/a", hooksThatSpeak, ""},
+		"no change skips the hooks":       {"m1", "m1/a", hooksThatSpeak, ""},
+		"the hooks have run":              {"m1", "m3/a", hooksThatSpeak, "m1 say notice, m2 set a"},
+		"there is no hook that it passes": {"m1", "m1/a", noHooks, "m2 set a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld()
+			w.keys[c.done] = "done"
+			w.runWithHooks(t, fmt.Sprintf(plays, c.closedOn), c.hooks)
+			require.Equal(t, c.want, w.did())
+		})
+	}
 }

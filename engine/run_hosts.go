@@ -51,6 +51,10 @@ type hostState struct {
 	forecast *forecast.Host // It has what the steps so far would have changed on the host.
 	memory   *recall.Memory // It has what the plan has read from the host.
 	silent   recall.SilentServers
+
+	// The host has found these by looking ahead for before_run; see run_once_step.go. execution.mu guards them.
+	possibleChanges []possibleChange
+	passesOn        []string // A gate will keep it from the steps with once that have these IDs.
 }
 
 func (x *execution) newHostState(name string) *hostState {

@@ -144,12 +144,18 @@ func (s *stepRun) lookAhead(ctx context.Context) (ahead placeChange) {
 	f := s.newForesight(s.laterSteps())
 	defer f.forget()
 	for _, later := range f.later {
-		counts := s.watches(later.step, s.h.name) && !s.leavesToOtherHost(later)
+		later.noteIfHeldBack()
+		leaves, unlessHeld := s.leavesToOtherHost(later)
+		counts := s.watches(later.step, s.h.name) && (!leaves || len(unlessHeld) > 0)
 		if !counts && !later.isForeseeableGate() { // The steps behind a closed gate find that they do not run.
 			continue
 		}
 		isUndecided := f.check(ctx, later) != nil && later.bound().effect == Changes
-		if changes := f.result(later).changes; counts && (isUndecided || len(changes) > 0) {
+		switch changes := f.result(later).changes; {
+		case !counts || !isUndecided && len(changes) == 0:
+		case leaves:
+			s.notePossibleChange(possibleChange{later.step, changes, unlessHeld})
+		default:
 			ahead.add(s.h.name, later.step.spec, changes)
 		}
 	}
@@ -168,12 +174,12 @@ func (s *stepRun) watches(step *PlannedStep, host string) bool {
 
 // changesAhead joins what all hosts have found by looking ahead. It is empty on a host that does not change.
 func (s *stepRun) changesAhead() placeChange {
-	all := placeChange{Changing: s.changeAt(s.h.name, s.step.placed.Earlier).Changing}
+	all := placeChange{Changing: s.changeAheadOn(s.h.name).Changing}
 	if !all.Changing {
 		return all
 	}
 	for _, host := range s.play.Hosts() {
-		if c := s.changeAt(host, s.step.placed.Earlier); c.Changing {
+		if c := s.changeAheadOn(host); c.Changing {
 			all.Hosts = append(all.Hosts, host)
 			all.Certificates = appendNew(all.Certificates, c.Certificates...)
 			all.Files = appendNew(all.Files, c.Files...)

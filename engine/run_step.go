@@ -119,7 +119,7 @@ func (s *stepRun) skipIfNotToRun(ctx context.Context) bool {
 	case ranOn != "" && ranOn != s.h.name:
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "it runs once, on " + ranOn}, Result{})
 	default:
-		return false
+		return s.postponeIfHooksSleep(ctx)
 	}
 	return true
 }
