@@ -35,7 +35,7 @@ func (c *Channel) post(ctx context.Context, m Message, body []byte) error {
 	for pause := time.Second; ; pause *= 3 {
 		resp, err := c.try(ctx, m, body)
 		wait := max(pause, resp.RetryAfter)
-		if end, limited := ctx.Deadline(); err == nil || !again(resp, pause) || limited && time.Until(end) < wait {
+		if end, limited := ctx.Deadline(); err == nil || !again(resp.Status, pause) || limited && time.Until(end) < wait {
 			return err
 		}
 		select {
@@ -46,13 +46,13 @@ func (c *Channel) post(ctx context.Context, m Message, body []byte) error {
 	}
 }
 
-// again reports whether to try again after this pause. A server that has got the message, and has not answered, may
-// have passed it on already.
-func again(resp request.Response, pause time.Duration) bool {
-	if resp.Status == http.StatusTooManyRequests { // which passes
+// again reports whether to try again after this pause. The status is 0 without a response. A slow server gets only one
+// copy all the same, because the first request uses up the whole time.
+func again(status int, pause time.Duration) bool {
+	if status == http.StatusTooManyRequests { // which passes
 		return pause < limit
 	}
-	return pause < 5*time.Second && (!resp.Sent || resp.Status == http.StatusRequestTimeout || resp.Status/100 == 5)
+	return pause < 5*time.Second && (status == 0 || status == http.StatusRequestTimeout || status/100 == 5)
 }
 
 // try sends one request. The error is nil if the server has taken the message.

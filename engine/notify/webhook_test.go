@@ -69,20 +69,33 @@ func shortenConnectLimit(t *testing.T, to time.Duration) {
 
 func TestWebhookThatDoesNotAnswerGetsOneCopy(t *testing.T) {
 	shortenConnectLimit(t, 500*time.Millisecond)
-	for name, end := range map[string]func(*http.Request){
-		"no response within": func(r *http.Request) { <-r.Context().Done() },
-		"EOF":                func(*http.Request) { panic(http.ErrAbortHandler) },
-	} {
+	var copies atomic.Int32
+	address := serve(t, func(_ http.ResponseWriter, r *http.Request) {
+		copies.Add(1)
+		_, _ = io.Copy(io.Discard, r.Body)
+		<-r.Context().Done()
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	require.ErrorContains(t, config(t, "- webhook: %s", address).Send(ctx, message)[0].Err, "no response within")
+	require.EqualValues(t, 1, copies.Load())
+}
+
+func TestRequestIsRepeatedAfterALostConnection(t *testing.T) {
+	for name, linger := range map[string]int{"closed": -1, "reset": 0} {
 		var copies atomic.Int32
-		address := serve(t, func(_ http.ResponseWriter, r *http.Request) {
-			copies.Add(1)
+		address := serve(t, func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
-			end(r)
+			if copies.Add(1) > 1 {
+				return
+			}
+			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				_ = conn.(*net.TCPConn).SetLinger(linger)
+				conn.Close()
+			}
 		})
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-		require.ErrorContains(t, config(t, "- webhook: %s", address).Send(ctx, message)[0].Err, name)
-		cancel()
-		require.EqualValues(t, 1, copies.Load(), name)
+		require.NoError(t, config(t, "- webhook: %s", address).Send(t.Context(), message)[0].Err, name)
+		require.EqualValues(t, 2, copies.Load(), name)
 	}
 }
 
