@@ -70,6 +70,32 @@ func TestWaitIsOverAfterASuccess(t *testing.T) {
 	}
 }
 
+func TestWaitReadyLooksAgainAtAnEarlierTarget(t *testing.T) {
+	const first, second = "http://127.0.0.1:8080/first", "http://127.0.0.1:8080/second"
+	for _, downFor := range []time.Duration{20 * time.Second, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			n, began := nodetest.NewNode(t), time.Now()
+			failBetween := func(url string, from, to time.Duration) {
+				n.Answer(url, func() (engine.Response, error) {
+					if now := time.Since(began); from <= now && now < to {
+						return engine.Response{Status: 503}, nil
+					}
+					return engine.Response{Status: 200}, nil
+				})
+			}
+			failBetween(first, 5*time.Second, 5*time.Second+downFor)
+			failBetween(second, 0, 10*time.Second)
+			wait := &WaitReady{URLs: []string{first, second}, Within: schema.Duration(time.Minute)}
+			if err := wait.Apply(t.Context(), n); downFor > time.Minute {
+				require.ErrorContains(t, err, first+" is not healthy")
+			} else {
+				require.NoError(t, err)
+				require.GreaterOrEqual(t, time.Since(began), 25*time.Second)
+			}
+		})
+	}
+}
+
 // silentHost is a host whose requests get no answer.
 type silentHost struct {
 	engine.Host

@@ -25,7 +25,7 @@ type WaitReady struct {
 	Alone      bool            `yaml:"alone" doc:"the run covers only this node: if its etcd is waiting for other members, report that without waiting"`
 
 	missesOthers bool
-	succeeded    bool // Apply has seen each target healthy, so the wait is over.
+	succeeded    bool // Apply has seen all targets healthy in a row, so the wait is over.
 }
 
 // waited is what WaitReady has found.
@@ -54,6 +54,8 @@ its new client certificate.
 It fails within 30 seconds, and quotes the log, if a component keeps exiting for a
 reason of its own, or has no process while the kubelet or the container runtime is
 down. An etcd alarm, such as NOSPACE, ends the wait at once.
+
+After waiting for one endpoint, it checks the others again.
 
 With node, it also checks that the kubelet renews its lease in the cluster, which it
 does every ten seconds. This also verifies that its client certificate works.`,
@@ -136,17 +138,16 @@ func (a *WaitReady) Apply(ctx context.Context, h engine.Host) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.Within.Std())
 	defer cancel()
-	for _, t := range targets {
-		err := node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
-			problem := t.problem(ctx, h)
-			if problem == "" || t.watch == nil {
-				return problem == "", problem, nil
-			}
-			return false, problem, cmp.Or(node.EtcdAlarm(ctx, h, t.layout, t.manifest), t.watch.Check(ctx))
-		})
-		if err = node.LostQuorum(ctx, h, t.manifest, err); err != nil {
-			return fmt.Errorf("%s is not healthy: %w", t.name, err)
+	// A target may die during the wait for another one. So the wait goes round until all are healthy in a row.
+	for i, healthy := 0, 0; healthy < len(targets); i = (i + 1) % len(targets) {
+		hasWaited, err := targets[i].await(ctx, h)
+		if err != nil {
+			return err
 		}
+		if hasWaited {
+			healthy = 0
+		}
+		healthy++
 	}
 	a.succeeded = true
 	return nil
@@ -162,6 +163,22 @@ type target struct {
 	watch    *startup.Watch // ends the wait if the target cannot come up; nil for a URL
 
 	kubelets bool // whether the API server reaches kubelets
+}
+
+// await waits for the first success of the target. It reports whether the target was not healthy at first.
+func (t target) await(ctx context.Context, h engine.Host) (hasWaited bool, err error) {
+	err = node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
+		problem := t.problem(ctx, h)
+		hasWaited = hasWaited || problem != ""
+		if problem == "" || t.watch == nil {
+			return problem == "", problem, nil
+		}
+		return false, problem, cmp.Or(node.EtcdAlarm(ctx, h, t.layout, t.manifest), t.watch.Check(ctx))
+	})
+	if err = node.LostQuorum(ctx, h, t.manifest, err); err != nil {
+		return hasWaited, fmt.Errorf("%s is not healthy: %w", t.name, err)
+	}
+	return hasWaited, nil
 }
 
 func (t target) problem(ctx context.Context, p engine.Probe) string {
