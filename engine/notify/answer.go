@@ -2,6 +2,7 @@ package notify
 
 import (
 	"cmp"
+	"fmt"
 	"net/url"
 	"strings"
 	"unicode"
@@ -23,11 +24,11 @@ func (c *Channel) excerpt(answer string) string {
 	return display.Short(strings.Join(strings.Fields(answer), " "), maxExcerpt)
 }
 
-// channelSecrets has the texts that no error of a channel may show.
+// channelSecrets has the texts that no error of a channel may show, each with whether it counts inside a word too.
 type channelSecrets map[string]bool
 
-// secrets returns the webhook's signing secret, the values of its headers, and all of its URL but the scheme and the
-// host. A server may repeat only a part of one, such as a token without the word Bearer, so the parts count too.
+// secrets returns the webhook's signing secret, the values of its headers and its body, and all of its URL but the scheme
+// and the host. A server may repeat only a part of one, such as a token without the word Bearer, so the parts count too.
 func (c *Channel) secrets() channelSecrets {
 	address, _ := url.Parse(c.Webhook.Value) // Parse has checked it.
 	password, _ := address.User.Password()
@@ -35,7 +36,11 @@ func (c *Channel) secrets() channelSecrets {
 	for _, value := range c.Headers {
 		values = append(values, value.Value)
 	}
-	secrets := channelSecrets{address.RawQuery: true}
+	secrets := channelSecrets{}
+	if c.Body.Node != nil {
+		secrets.addBody(c.Body.Plain())
+	}
+	secrets[address.RawQuery] = true
 	for parameter := range strings.SplitSeq(address.RawQuery, "&") {
 		name, value, _ := strings.Cut(parameter, "=")
 		value = cmp.Or(strings.Trim(value, "="), name) // A name such as token is no secret, unless it stands alone.
@@ -51,13 +56,47 @@ func (c *Channel) secrets() channelSecrets {
 	return secrets
 }
 
+// field matches what a body takes from the message.
+var field = lazy.Regexp(`\$\{[^}]*\}`)
+
+// minToken is the length from which a text in a body is taken for a token, and not for an ordinary word.
+const minToken = 8
+
+// addBody adds the literal values of a body, such as a routing key. Most of them are ordinary words, which the reason
+// for a refusal may have too. So a short word only counts as a whole, and only if it is a whole value.
+func (s channelSecrets) addBody(value any) {
+	switch value := value.(type) {
+	case nil, bool:
+	case []any:
+		for _, item := range value {
+			s.addBody(item)
+		}
+	case map[string]any:
+		for _, item := range value {
+			s.addBody(item)
+		}
+	default:
+		for _, literal := range field().Split(fmt.Sprint(value), -1) {
+			literal = strings.TrimSpace(literal)
+			s[literal] = len(literal) >= minToken || word().FindString(literal) != literal
+			for part := range strings.FieldsFuncSeq(literal, separatesParts) {
+				if len(part) >= minToken {
+					s[part] = true
+				}
+			}
+		}
+	}
+}
+
 func separatesParts(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`/&=;,:@"`, r) }
 
 // maskLong removes the secrets that can be told from other text, in any encoding, and all that looks like a secret.
 func (s channelSecrets) maskLong(text string) string {
 	var long secret.Set
-	for value := range s {
-		long.Add(value) // It ignores the short ones.
+	for value, countsInWords := range s {
+		if countsInWords {
+			long.Add(value) // It ignores the short ones.
+		}
 	}
 	text, _ = long.Clean("", text)
 	return text
@@ -68,7 +107,7 @@ var word = lazy.Regexp(`[\pL\pN_]+`)
 // maskShort removes the other secrets, but only as whole words. Otherwise nothing readable might be left.
 func (s channelSecrets) maskShort(text string) string {
 	return word().ReplaceAllStringFunc(text, func(word string) string {
-		if s[word] {
+		if _, isSecret := s[word]; isSecret {
 			return "***"
 		}
 		return word
