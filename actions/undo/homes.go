@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/record"
+	"certbook/actions/kube"
+	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema/lazy"
@@ -16,7 +18,8 @@ import (
 // People edit the files in their home directories at any time, so that must not block a rollback. The record only names
 // the user if a file was written with that user's rights. For all other files, the accounts of the host decide.
 
-// homes has the home directories of a host's accounts, each with whether it is that of a person.
+// homes has the home directories of a host's accounts, each with whether it is that of a person. It also has
+// the directories of the control plane, which are nobody's home wherever they lie.
 type homes map[string]bool
 
 // readHomes returns the home directories in which some files may be. It asks nothing unless there is a conflict.
@@ -38,15 +41,53 @@ func readHomes(ctx context.Context, p engine.Probe, files []record.History) (hom
 	lookUp, cancel := context.WithTimeout(ctx, replaced.HomeTimeout)
 	defer cancel()
 	slices.Sort(names)
-	remote, _ := p.Query(lookUp, engine.Command{Argv: append([]string{"getent", "passwd", "--"}, slices.Compact(names)...)})
+	names = slices.Compact(names)
+	remote, _ := p.Query(lookUp, engine.Command{Argv: append([]string{"getent", "passwd", "--"}, names...)})
 	accounts := string(local["/etc/passwd"].Data) + "\n" + string(remote.Stdout)
-	return parseHomes(accounts, local["/etc/login.defs"].Data), ctx.Err()
+	all := parseHomes(accounts, local["/etc/login.defs"].Data)
+	if err := all.addUnlisted(ctx, p, names); err != nil {
+		return nil, err
+	}
+	layout, err := node.Survey(ctx, p)
+	for _, dir := range controlPlaneDirs(layout) {
+		all[path.Clean(dir)] = false
+	}
+	return all, err
+}
+
+// addUnlisted adds those directories in /home that no account names. One that root owns is not a person's.
+func (h homes) addUnlisted(ctx context.Context, p engine.Probe, names []string) error {
+	var dirs []string
+	for _, name := range names {
+		if _, isListed := h["/home/"+name]; !isListed {
+			dirs = append(dirs, "/home/"+name)
+		}
+	}
+	found, err := record.Read(ctx, p, dirs...)
+	for dir, entry := range found {
+		h[dir] = entry.Kind == record.Directory && !strings.HasPrefix(entry.Owner, "0:")
+	}
+	return err
+}
+
+// controlPlaneDirs returns the directories with the certificates of a host, and with the data of its etcd.
+func controlPlaneDirs(layout kube.Layout) []string {
+	dirs := []string{layout.CertificatesDir, path.Dir(layout.Etcd.CertFile)}
+	pod, _ := layout.Pods.Component(kube.Etcd)
+	dirs = append(dirs, pod.HostPaths...)
+	for _, etcd := range []kube.Manifest{pod, layout.Etcd.Unit} {
+		dirs = append(dirs, etcd.Args.Value("data-dir"))
+		for _, read := range etcd.Reads() {
+			dirs = append(dirs, path.Dir(read.Path))
+		}
+	}
+	return dirs
 }
 
 // likelyUsers returns the names and numbers of those in whose home directory a file may be.
 func likelyUsers(f record.History) []string {
 	owner, _, _ := strings.Cut(f.Now.Owner, ":")
-	return strings.FieldsFunc(owner+path.Dir(f.Name), func(r rune) bool { return r == '/' })
+	return strings.FieldsFunc(owner+path.Dir(f.Name)+path.Dir(f.Now.Path), func(r rune) bool { return r == '/' })
 }
 
 // uidMin matches the line of login.defs with the first UID that is no system account.
@@ -66,7 +107,7 @@ func parseHomes(accounts string, loginDefs []byte) homes {
 		}
 		uid, err := strconv.Atoi(words[2])
 		home, shell := path.Clean(words[5]), path.Base(words[6])
-		isSystemAccount := err != nil || 0 < uid && uid < firstUID
+		isSystemAccount := err != nil || 0 < uid && uid < firstUID || words[0] == "etcd" // A plain useradd gives it a high UID.
 		canLogIn := shell != "nologin" && shell != "false"
 		isSystemDirectory := path.Dir(home) == "/" || record.IsWithin(home, "/var/lib") || record.IsWithin(home, "/etc")
 		all[home] = all[home] || !isSystemAccount && canLogIn && !isSystemDirectory
@@ -75,7 +116,7 @@ func parseHomes(accounts string, loginDefs []byte) homes {
 }
 
 // isOfPerson reports whether a file is in the home directory of a person, and not in that of a service. The nearest
-// home directory counts. A directory in /home is a person's unless an account says otherwise.
+// home directory counts.
 func (h homes) isOfPerson(file string) bool {
 	for dir := path.Clean(file); len(dir) > 1; dir = path.Dir(dir) {
 		isPerson, isHome := h[dir]
@@ -84,8 +125,6 @@ func (h homes) isOfPerson(file string) bool {
 			return true
 		case isHome:
 			return isPerson
-		case path.Dir(dir) == "/home":
-			return true
 		}
 	}
 	return false

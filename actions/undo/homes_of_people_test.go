@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -16,11 +17,15 @@ func TestLaterEditInAHome(t *testing.T) {
 	const accounts = `root:x:0:0::/root:/bin/bash
 operator:x:11:0::/root:/sbin/nologin
 nobody:x:65534:65534::/:/bin/sh
-etcd:x:1002:1002::/var/lib/etcd:/bin/sh
+etcd:x:1002:1002::/home/etcd:/bin/sh
+db:x:1004:1004::/var/lib/etcd:/bin/sh
+kube:x:1005:1005::/opt/kube:/bin/sh
 git:x:499:499::/home/git:/bin/bash
 app:x:1003:1003::/srv/app:/usr/sbin/nologin
 ann:x:500:500::/srv/people/ann/:/bin/bash
 `
+	const etcdPod = `{apiVersion: v1, kind: Pod, metadata: {name: etcd, namespace: kube-system},
+  spec: {containers: [{name: etcd, command: [etcd, --data-dir=/opt/kube/data]}]}}`
 	for file, isOfPerson := range map[string]bool{
 		"/root/.kube/config":           true,
 		"/home/ops/.kube/config":       true,
@@ -30,6 +35,10 @@ ann:x:500:500::/srv/people/ann/:/bin/bash
 		"/var/lib/etcd/config":         false,
 		"/home/git/config":             false,
 		"/srv/app/config":              false,
+		"/home/etcd/config":            false,
+		"/home/kubernetes/pki/config":  os.Getuid() != 0, // Whoever runs the test owns it.
+		"/opt/kube/config":             true,
+		"/opt/kube/data/config":        false,
 		"/etc/config":                  false,
 	} {
 		t.Run(file, func(t *testing.T) {
@@ -44,6 +53,10 @@ ann:x:500:500::/srv/people/ann/:/bin/bash
 				require.NoError(t, stash.Write(t.Context(), h, name, []byte("new"), engine.FileOptions{}))
 			}
 			nodetest.Put(t, at(file), "edited", 0o600)
+			nodetest.Put(t, at("/etc/kubernetes/manifests/etcd.yaml"), etcdPod, 0o600)
+			if os.Getuid() == 0 && file == "/home/ops/.kube/config" {
+				require.NoError(t, os.Chown(at("/home/ops"), 1000, 1000))
+			}
 
 			undo := &UndoRun{Run: "run", workspace: engine.Workspace{Run: "rollback", Step: "undo"}, now: time.Now}
 			if !isOfPerson {
