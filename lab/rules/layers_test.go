@@ -14,7 +14,9 @@ var layers = []string{"internal", "schema", "engine", "actions", "playbooks", "c
 
 // sharedByLayers has the real layer of some packages in internal. Below the directory of that layer, Go would hide them
 // from the higher layers.
-var sharedByLayers = map[string]string{"internal/reads": "engine", "internal/localfile": "engine", "internal/procedure": "actions"}
+var sharedByLayers = map[string]string{
+	"internal/command": "schema", "internal/reads": "engine", "internal/localfile": "engine", "internal/procedure": "actions",
+}
 
 // within reports whether a package is one of some directories, or below one.
 func within(pkg string, dirs ...string) bool {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"certbook/engine"
+	"certbook/internal/command"
 	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -95,7 +96,7 @@ func repeatFlag(flag *pflag.Flag, name string, form pathForm) (args []string) {
 		values = list.GetSlice()
 	}
 	for _, value := range values {
-		if isPath(flag, value) {
+		if command.IsPath(flag.Name, value) {
 			value = form(value)
 		}
 		args = append(args, name, value)

@@ -15,6 +15,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/timer"
+	"certbook/internal/command"
 	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -213,7 +214,7 @@ func timerCommand(f *pflag.FlagSet, fleet, playbook string, skip ...string) ([]s
 			values = list.GetSlice()
 		}
 		for _, value := range values {
-			if isPath(flag, value) {
+			if command.IsPath(flag.Name, value) {
 				full, err := filepath.Abs(value)
 				if flag.Name != "metrics" { // which is only written, often to a directory of Prometheus
 					err = errors.Join(err, trusted(full, "/etc/certbook"))
@@ -284,18 +285,6 @@ func trusted(file, better string) error {
 		return display.Errorf("%s: %w, and could change what the timer does; move it, for example to %s", file, writers, better)
 	}
 	return nil
-}
-
-// isPath reports whether the value of a flag is the path of a file or directory.
-func isPath(flag *pflag.Flag, value string) bool {
-	kind, _ := pflag.UnquoteUsage(flag)
-	switch flag.Name {
-	case "inventory":
-		return foreign.IsFile(value)
-	case "ssh-config", "ansible-config":
-		return value != "none"
-	}
-	return kind == "file" || kind == "directory"
 }
 
 func rootHint(err error) error {
