@@ -13,10 +13,11 @@ type Lifetime int
 
 // The lifetimes, from the shortest. Those of the variables of --set are in schema/advice.
 const (
-	Once       Lifetime = iota // The flag ends with its command.
-	ForWork                    // A command for the same work repeats it, such as the run after a plan.
-	ForCluster                 // It says which cluster is meant.
-	Always                     // It says how this machine reaches hosts, and keeps its logs.
+	Once        Lifetime = iota // The flag ends with its command.
+	ForWork                     // A command for the same work repeats it, such as the run after a plan.
+	ForPlaybook                 // It changes what a playbook does, and is part of a cluster's old command.
+	ForCluster                  // It says which cluster is meant.
+	Always                      // It says how this machine reaches hosts, and keeps its logs.
 )
 
 // Row describes one flag.
@@ -63,10 +64,11 @@ var Table = map[string]Row{
 	"sign-key":           {Lasts: Always, TakenBy: rollouts + "fleet task,", IsPath: anyValue},
 	"copy-checkpoint":    aSwitch,
 
-	"overlay":    {Lasts: ForWork, TakenBy: withSettings + "fleet task,", IsPath: anyValue},
-	"vars":       {Lasts: ForWork, TakenBy: withSettings + "fleet task,", IsPath: anyValue},
-	"set":        {Lasts: ForWork, TakenBy: withSettings}, // A rollout gives each task its own variables.
-	"exchange":   {Lasts: ForWork, TakenBy: "run,plan,repair,prune,install-timer,fleet task," + onFleet, IsPath: anyValue},
+	"overlay":  {Lasts: ForPlaybook, TakenBy: withSettings + "fleet task,", IsPath: anyValue},
+	"vars":     {Lasts: ForPlaybook, TakenBy: withSettings + "fleet task,", IsPath: anyValue},
+	"set":      {Lasts: ForPlaybook, TakenBy: withSettings}, // A rollout gives each task its own variables.
+	"exchange": {Lasts: ForPlaybook, TakenBy: "run,plan,repair,prune,install-timer,fleet task," + onFleet, IsPath: anyValue},
+
 	"limit":      {Lasts: ForWork, TakenBy: withPlaybook + "rollback," + onFleet},
 	"accept-new": {Lasts: ForWork, TakenBy: withPlaybook + onFleet + "fleet task,", IsSwitch: true},
 	"forks":      {Lasts: ForWork, TakenBy: withPlaybook},

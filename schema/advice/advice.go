@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/internal/command"
 	"certbook/schema/display"
 )
 
@@ -144,19 +145,7 @@ func (a Advice) Arguments() []string {
 	if !a.HasCommand() {
 		return nil
 	}
-	args := []string{string(a.Verb)}
-	if operand := cmp.Or(a.Copy, a.Playbook) + a.Run; operand != "" {
-		args = append(args, operand)
-	}
-	args = appendFlag(args, "--set", a.Set.List()...)
-	args = appendFlag(args, "--masters", a.Masters)
-	args = appendFlag(args, "--kubeconfig", a.Kubeconfig)
-	args = append(args, a.Flags.List()...)
-	args = appendFlag(args, "--limit", a.Limit)
-	if a.BreakLock {
-		args = append(args, "--break-lock")
-	}
-	return args
+	return a.line().Words()
 }
 
 // Command returns the command line as a person would type it, or "" if the advice has none.
@@ -164,7 +153,20 @@ func (a Advice) Command() string {
 	if !a.HasCommand() {
 		return ""
 	}
-	return display.Command(cmp.Or(a.program, "certbook") + " " + string(Join(a.Arguments()...)))
+	return a.line().String()
+}
+
+func (a Advice) line() command.Line {
+	line := command.New(string(a.Verb)).As(a.program)
+	if operand := cmp.Or(a.Copy, a.Playbook) + a.Run; operand != "" {
+		line = line.Add(operand)
+	}
+	line = line.With("--set", a.Set.List()...).With("--masters", a.Masters).With("--kubeconfig", a.Kubeconfig)
+	line = line.Add(a.Flags.List()...).With("--limit", a.Limit)
+	if a.BreakLock {
+		return line.Add("--break-lock")
+	}
+	return line
 }
 
 // String returns the text and the command. It is a [display.Message], and can be translated.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/internal/command"
 	"certbook/schema/display"
 )
 
@@ -35,7 +36,7 @@ func (s Scope) withFlags(arguments string) string {
 	if slices.Contains(words, "--run-dir") {
 		s.RunDir = ""
 	}
-	return escaped(append(s.withCopy(words), s.flagsForNamed(words)...))
+	return command.Escape(append(s.withCopy(words), s.flagsForNamed(words)...)...)
 }
 
 // withCopy returns the words of a command with the site's copy in place of the built-in playbook that they mean.
@@ -81,19 +82,4 @@ func (s Scope) flagsForNamed(words []string) []string {
 		}
 	}
 	return nil
-}
-
-// escaped joins words for a shell. It uses backslashes, because the command will stand between single quotes.
-func escaped(words []string) string {
-	var line strings.Builder
-	for _, word := range words {
-		line.WriteByte(' ')
-		for _, c := range []byte(word) {
-			if strings.IndexByte(special, c) >= 0 {
-				line.WriteByte('\\')
-			}
-			line.WriteByte(c)
-		}
-	}
-	return strings.TrimPrefix(line.String(), " ")
 }

@@ -65,3 +65,12 @@ func TestNamedCommandSurvivesAShell(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "certbook\ncheck\n-i\n"+inventory+"\n--limit\n!m3\n", string(out))
 }
+
+func TestMessageWithoutTranslationGetsSudoAndFlags(t *testing.T) {
+	scope := scopeUnderSudo(t)
+	text := display.Message("nobody has translated %s; run 'certbook check', and then: %s", "this", advice.Resume("R").Command())
+	const want = "nobody has translated this; run 'sudo certbook check -i inv.yaml --run-dir runs', and then: sudo certbook resume R"
+	assert.Equal(t, want, scope.Text(display.English, text))
+	assert.Equal(t, want, scope.Text(display.Korean, text))
+	assert.NotEmpty(t, display.Phrases(text), "another process can complete it too")
+}

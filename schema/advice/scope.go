@@ -2,10 +2,7 @@ package advice
 
 import (
 	"slices"
-	"strings"
 
-	"certbook/internal/setflag"
-	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -108,18 +105,4 @@ func (s Settings) flags() []string {
 	flags = appendFlag(flags, "--vars", s.Vars...)
 	flags = appendFlag(flags, "--set", Redacted(s.Set)...)
 	return appendFlag(flags, "--exchange", s.Exchange)
-}
-
-// Redacted returns the words of a command as they may be shown or stored. Somebody may have given a password to --set.
-func Redacted(words []string) (shown []string) {
-	for _, word := range words {
-		text := setflag.Shown(word)
-		if name, value, isAssignment := strings.Cut(text, "="); isAssignment {
-			value, _ = schema.Redact(name, value) // In a text, the value of lb_password would end at its first space.
-			text = name + "=" + value
-		}
-		text, _ = schema.Redact("", text)
-		shown = append(shown, text)
-	}
-	return shown
 }

@@ -1,52 +1,34 @@
 package advice
 
-import "strings"
+import "certbook/internal/command"
 
 // Words is a list of words, quoted and separated as for a shell. Unlike a slice, it can be compared with ==.
 type Words string
 
-// special has the characters that a shell does not take literally.
-const special = " \t\n'\"\\$`*?[]{}()<>|&;~#!"
-
 // Join returns a list with these words.
-func Join(words ...string) Words {
-	quoted := make([]string, len(words))
-	for i, word := range words {
-		if word == "" || strings.ContainsAny(word, special) {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		quoted[i] = word
-	}
-	return Words(strings.Join(quoted, " "))
-}
+func Join(words ...string) Words { return Words(command.Quote(words...)) }
 
 // List returns the words without their quotes.
-func (w Words) List() []string {
-	var list []string
-	var word []byte
-	var started, quoted, escaped bool
-	for _, c := range []byte(w) {
-		switch {
-		case escaped:
-			word = append(word, c)
-			escaped = false
-		case c == '\'':
-			quoted = !quoted
-		case c == '\\' && !quoted:
-			escaped = true
-		case c == ' ' && !quoted:
-			if started {
-				list = append(list, string(word))
-			}
-			word, started = nil, false
-			continue
-		default:
-			word = append(word, c)
-		}
-		started = true
-	}
-	if started {
-		list = append(list, string(word))
-	}
-	return list
+func (w Words) List() []string { return command.Split(string(w)) }
+
+// Redacted returns the words of a command as they may be shown or stored. Somebody may have given a password to --set.
+func Redacted(words []string) []string { return command.Redacted(words) }
+
+// Program returns how the user has started this program, such as "sudo certbook" or "certbook".
+func Program() string { return command.Program() }
+
+// ProgramWithSudo returns how the user can start this program as root.
+func ProgramWithSudo() string { return command.ProgramWithSudo() }
+
+// ForUser returns the advice with a command that begins with [Program]. It is for what the user is about to read.
+// Findings and the status keep the plain command, since somebody else may read them later.
+func (a Advice) ForUser() Advice {
+	a.program = Program()
+	return a
+}
+
+// ForUser returns a scope whose method [Scope.Complete] also does what [Advice.ForUser] does.
+func (s Scope) ForUser() Scope {
+	s.program = Program()
+	return s
 }

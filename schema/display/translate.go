@@ -72,11 +72,11 @@ func (t translator) message(english string) (translation string, found bool) {
 		return t.commandAsTyped(p), true
 	}
 	koreanFormat := koreanMessages()[p.format()]
-	if koreanFormat == "" {
+	if koreanFormat == "" && !strings.Contains(english, program) { // Otherwise its commands are still completed.
 		return "", false
 	}
 	t.onUse(p)
-	if t.keepsEnglish {
+	if t.keepsEnglish || koreanFormat == "" {
 		return t.completedInEnglish(p), true
 	}
 	fill := func(format string) string { return fmt.Sprintf(format, t.arguments(p)...) }

@@ -1,4 +1,4 @@
-package advice
+package command
 
 import (
 	"os"
@@ -57,7 +57,7 @@ func shortest(path string) string {
 	if isThisProgram("certbook") || !isThisProgram(path) {
 		return "certbook"
 	}
-	return escaped([]string{path})
+	return Escape(path)
 }
 
 // isThisProgram reports whether a shell would start the running program for a name or a path.
@@ -70,17 +70,4 @@ func isThisProgram(typed string) bool {
 	foundFile, errFound := os.Stat(found) // #nosec G703 -- The user has typed this path, and the file is not opened.
 	runningFile, errRunning := os.Stat(running)
 	return errFound == nil && errRunning == nil && os.SameFile(foundFile, runningFile)
-}
-
-// ForUser returns the advice with a command that begins with [Program]. It is for what the user is about to read.
-// Findings and the status keep the plain command, since somebody else may read them later.
-func (a Advice) ForUser() Advice {
-	a.program = Program()
-	return a
-}
-
-// ForUser returns a scope whose method [Scope.Complete] also does what [Advice.ForUser] does.
-func (s Scope) ForUser() Scope {
-	s.program = Program()
-	return s
 }
