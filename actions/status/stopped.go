@@ -81,11 +81,11 @@ func (s Stopped) leadingRun() *history.Run {
 // command completes the advice to resume the operation or to roll it back. Those commands take the inventory from the
 // log, unless it was moved or came from standard input.
 func (s Stopped) command(a advice.Advice, scope advice.Scope) advice.Advice {
-	r := s.Last()
+	r, a := s.Last(), scope.Complete(a)
 	if in := r.Origin.Invocation; in != nil && (in.Inventory == "-" || in.Inventory != r.Inventory()) {
-		scope.Access = slices.Concat(engine.HostChoice{MoreInventories: in.MoreInventories}.Flags(r.Inventory()), scope.Access)
+		a.Flags = advice.Join(append(engine.HostChoice{MoreInventories: in.MoreInventories}.Flags(r.Inventory()), a.Flags.List()...)...)
 	}
-	return scope.Complete(a)
+	return a
 }
 
 // rollbackAgain returns the command that repeats a rollback, with its overlays, variables and limit.

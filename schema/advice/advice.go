@@ -195,13 +195,3 @@ func (a Advice) Choices() (list []Advice) {
 	}
 	return list
 }
-
-// appendFlag appends a flag once for each value that is not empty.
-func appendFlag(args []string, flag string, values ...string) []string {
-	for _, value := range values {
-		if value != "" {
-			args = append(args, flag, value)
-		}
-	}
-	return args
-}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"certbook/internal/command"
 	"certbook/schema/display"
 )
 
@@ -58,8 +59,8 @@ func (s Scope) Offer(a Advice) []Advice {
 		return nil
 	}
 	choice := s.ChoiceFor(a)
-	settings, others := splitFlags(a.Flags.List())
-	if choice.SecondLabel == "" || !slices.Equal(settings, choice.First.flags()) {
+	settings, others := command.New(a.Flags.List()...).Cut(command.ForPlaybook)
+	if choice.SecondLabel == "" || !slices.Equal(settings.Words(), choice.First.flags()) {
 		return nil
 	}
 	first := a.After(display.Message("run %s", choice.FirstLabel))
@@ -67,23 +68,10 @@ func (s Scope) Offer(a Advice) []Advice {
 		first.Text = display.Message("%s, %s", a.Text, choice.FirstLabel)
 	}
 	second := a.After(display.Message("or %s", choice.SecondLabel))
-	second.Flags = Join(append(others, choice.Second.flags()...)...)
+	second.Flags = Join(others.Add(choice.Second.flags()...).Words()...)
 	second.Copy, second.Outdated = choice.Second.Copy, Join(choice.Second.Outdated...)
 	if second.Command() == first.Command() { // They only differ in a variable that the advice sets itself.
 		return nil
 	}
 	return []Advice{first, second}
-}
-
-// splitFlags separates the flags of [Settings], each with its value, from the other words of a command.
-func splitFlags(words []string) (settings, others []string) {
-	for i := 0; i < len(words); i++ {
-		if i+1 < len(words) && slices.Contains([]string{"-f", "--vars", "--set", "--exchange"}, words[i]) {
-			settings = append(settings, words[i], words[i+1])
-			i++
-		} else {
-			others = append(others, words[i])
-		}
-	}
-	return settings, others
 }

@@ -3,6 +3,8 @@ package advice
 import (
 	"slices"
 	"strings"
+
+	"certbook/internal/command"
 )
 
 // Parse reads advice that exists only as a text: that of a playbook or a plug-in, or in a log or a status of
@@ -33,24 +35,9 @@ func Parse(text string) Advice {
 
 // withFlags sorts the flags of a command line into the fields of the advice.
 func (a Advice) withFlags(words []string) Advice {
-	var set, others []string
-	for len(words) > 0 {
-		flag := words[0]
-		words = words[1:]
-		switch {
-		case flag == "--break-lock":
-			a.BreakLock = true
-		case len(words) == 0 || !slices.Contains([]string{"--set", "--masters", "--limit"}, flag):
-			others = append(others, flag)
-		case flag == "--set":
-			set, words = append(set, words[0]), words[1:]
-		case flag == "--masters":
-			a.Masters, words = words[0], words[1:]
-		default:
-			a.Limit, words = words[0], words[1:]
-		}
-	}
-	a.Set = Join(set...)
-	a.Flags = Join(others...)
+	flags := command.New(words...)
+	a.Set, a.BreakLock = Join(flags.Values("set")...), flags.Values("break-lock") != nil
+	a.Masters, a.Limit = strings.Join(flags.Values("masters"), ","), strings.Join(flags.Values("limit"), ",")
+	a.Flags = Join(flags.Without("set", "break-lock", "masters", "limit").Words()...)
 	return a
 }

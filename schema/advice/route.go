@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/internal/command"
 	"certbook/schema/display"
 )
 
@@ -38,5 +39,5 @@ func Worded(route []Step) (list []Advice) {
 
 // particulars returns the variables and the hosts in which a run may differ from another of its playbook.
 func (a Advice) particulars() string {
-	return strings.Join(appendFlag(appendFlag(a.Set.List(), "--masters", a.Masters), "--limit", a.Limit), " ")
+	return strings.Join(command.New(a.Set.List()...).With("--masters", a.Masters).With("--limit", a.Limit).Words(), " ")
 }

@@ -3,6 +3,7 @@ package advice
 import (
 	"slices"
 
+	"certbook/internal/command"
 	"certbook/schema/display"
 )
 
@@ -49,7 +50,7 @@ func (s Scope) Complete(a Advice) Advice {
 	if isComplete {
 		return a
 	}
-	a.Flags = Join(s.flagsFor(a)...)
+	a.Flags = Join(s.flagsFor(a).For(string(a.Verb), command.ForWork).Words()...)
 	if a.Verb == VerbRun && s.Settings != nil {
 		settings := s.SettingsFor(a)
 		a.Copy, a.Outdated = settings.Copy, Join(settings.Outdated...)
@@ -63,30 +64,19 @@ func (s Scope) Complete(a Advice) Advice {
 	return a
 }
 
-// flagsFor returns the flags of the scope that the command of some advice takes.
-func (s Scope) flagsFor(a Advice) (flags []string) {
-	if a.Verb != VerbResume && a.Verb != VerbRollback { // These two find the rest in the log of their run.
-		flags = s.hostFlags(a)
+// flagsFor returns the flags that the scope has for some advice. The table of flags says which of them its command takes.
+func (s Scope) flagsFor(a Advice) command.Line {
+	flags := command.New(s.Hosts...)
+	if a.Masters != "" {
+		flags = flags.Without("masters")
 	}
 	if a.Verb == VerbRun || a.Verb == VerbPlan || a.Verb == VerbRepair {
-		flags = append(flags, s.SettingsFor(a).flags()...)
+		flags = flags.Add(s.SettingsFor(a).flags()...)
 	}
-	if a.Verb == VerbRun || a.Verb == VerbRepair {
-		flags = appendFlag(flags, "--cluster", s.Cluster)
-	}
-	flags = appendFlag(append(flags, s.Access...), "--run-dir", s.RunDir)
+	flags = flags.With("--cluster", s.Cluster).Add(s.Access...).With("--run-dir", s.RunDir)
 	canLeaveOutHosts := a.Verb == VerbCheck || a.Verb == VerbRepair || a.Runs(Renew, Recover, Kubelets)
 	if canLeaveOutHosts {
-		flags = appendFlag(flags, "--limit", s.Without)
-	}
-	return flags
-}
-
-// hostFlags returns the flags that choose the hosts, except one that the advice replaces.
-func (s Scope) hostFlags(a Advice) []string {
-	flags := slices.Clone(s.Hosts)
-	if i := slices.Index(flags, "--masters"); i >= 0 && a.Masters != "" {
-		return slices.Delete(flags, i, min(i+2, len(flags)))
+		return flags.With("--limit", s.Without)
 	}
 	return flags
 }
@@ -101,8 +91,5 @@ func (a Advice) WithSettings(settings Settings) Advice {
 }
 
 func (s Settings) flags() []string {
-	flags := appendFlag(nil, "-f", s.Overlays...)
-	flags = appendFlag(flags, "--vars", s.Vars...)
-	flags = appendFlag(flags, "--set", Redacted(s.Set)...)
-	return appendFlag(flags, "--exchange", s.Exchange)
+	return command.New().With("-f", s.Overlays...).With("--vars", s.Vars...).With("--set", s.Set...).With("--exchange", s.Exchange).Shown()
 }
