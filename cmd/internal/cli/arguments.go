@@ -3,6 +3,7 @@ package cli
 import (
 	"os"
 
+	"certbook/internal/command"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -17,7 +18,7 @@ func onlyFlags(cmd *cobra.Command, args []string) error {
 	if _, err := os.Stat(args[0]); err == nil {
 		hosts = args[0]
 	}
-	line := commandLine(cmd.Name(), "-i", hosts)
+	line := command.New(cmd.Name(), "-i", hosts).ForUser()
 	return usageError{display.Errorf("unexpected argument %q; hosts and inventories are given with -i: %s", args[0], line)}
 }
 

@@ -17,11 +17,11 @@ func TestSameHosts(t *testing.T) {
 	} {
 		cmd := checkCommand(streams{})
 		require.NoError(t, cmd.ParseFlags(given))
-		require.Equal(t, want, sameHosts(cmd.Flags())("run"))
+		require.Equal(t, want, sameWork(cmd.Flags(), "run").String())
 	}
 	plan := planCommand(streams{})
 	require.NoError(t, plan.ParseFlags([]string{"--exchange", "keys", "--diff"}))
-	require.Equal(t, "certbook run --exchange keys", sameHosts(plan.Flags())("run"))
+	require.Equal(t, "certbook run --exchange keys", sameWork(plan.Flags(), "run").String())
 }
 
 func TestViewCommand(t *testing.T) {
@@ -45,6 +45,6 @@ func TestAdviceKeepsSudo(t *testing.T) {
 		"":                              "certbook repair",
 	} {
 		t.Setenv("SUDO_COMMAND", started)
-		require.Equal(t, want, sameHosts(checkCommand(streams{}).Flags())("repair"), started)
+		require.Equal(t, want, sameWork(checkCommand(streams{}).Flags(), "repair").String(), started)
 	}
 }

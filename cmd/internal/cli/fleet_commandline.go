@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"certbook/engine"
+	"certbook/internal/command"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 
@@ -62,5 +63,30 @@ func (j *fleetJob) givenFlags(form pathForm, names ...string) (args []string) {
 			args = append(args, repeatFlag(flag, "--"+flag.Name, form)...)
 		}
 	})
+	return args
+}
+
+func isAmong(names ...string) func(string) bool {
+	return func(name string) bool { return slices.Contains(names, name) }
+}
+
+// repeatFlag returns the arguments that give a flag its present value, under one of its names.
+func repeatFlag(flag *pflag.Flag, name string, form pathForm) (args []string) {
+	values := []string{flag.Value.String()}
+	if flag.Value.Type() == "bool" {
+		if values[0] == "true" {
+			return []string{name}
+		}
+		return nil
+	}
+	if list, ok := flag.Value.(pflag.SliceValue); ok {
+		values = list.GetSlice()
+	}
+	for _, value := range values {
+		if command.IsPath(flag.Name, value) {
+			value = form(value)
+		}
+		args = append(args, name, value)
+	}
 	return args
 }

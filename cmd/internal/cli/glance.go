@@ -14,6 +14,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/host"
+	"certbook/internal/command"
 	"certbook/playbooks/launch"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -76,7 +77,7 @@ func glanceElsewhere(ctx context.Context, std streams, h engine.Probe, inventory
 		return fmt.Errorf("cannot examine this machine: %w", err)
 	}
 	found.Language, found.Scope = style.Language, style.Scope
-	return overview.Text(std.out, found, style, commandLine)
+	return overview.Text(std.out, found, style, func(args ...string) string { return command.New(args...).ForUser().String() })
 }
 
 // checkHere returns what 'certbook check' finds on this machine. The host has the name of its node.

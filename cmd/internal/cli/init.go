@@ -9,6 +9,7 @@ import (
 
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/internal/command"
 	"certbook/playbooks"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -132,7 +133,7 @@ func (o *first) masters(ctx context.Context, std streams) (inv *schema.Inventory
 	inv, err = starter.Cluster(ctx, o.kubeconfig)
 	if err != nil {
 		return nil, "", withNext(fmt.Errorf("cannot list the masters of the cluster: %w", err),
-			"use another kubeconfig (--kubeconfig FILE), or name the masters: "+commandLine("init", "-i", "m1,m2,m3"))
+			"use another kubeconfig (--kubeconfig FILE), or name the masters: "+command.New("init", "-i", "m1,m2,m3").ForUser().String())
 	}
 	source = "the cluster of " + o.kubeconfig
 	if o.kubeconfig == "" {

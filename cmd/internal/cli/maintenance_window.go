@@ -1,11 +1,6 @@
 package cli
 
-import (
-	"slices"
-	"strings"
-
-	"certbook/engine"
-)
+import "certbook/engine"
 
 // previewedTime returns the time at which a plan has judged a maintenance window, or "" if that was the present.
 func previewedTime(rep *engine.Report) string {
@@ -17,14 +12,4 @@ func previewedTime(rep *engine.Report) string {
 		}
 	}
 	return ""
-}
-
-// withoutPreview returns a command line without the --set that gives a variable the previewed time.
-func withoutPreview(argv []string, at string) []string {
-	for i := 1; i < len(argv); i++ {
-		if argv[i-1] == "--set" && strings.Contains(argv[i], at) {
-			return withoutPreview(slices.Concat(argv[:i-1], argv[i+1:]), at)
-		}
-	}
-	return argv
 }

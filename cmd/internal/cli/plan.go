@@ -5,10 +5,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"certbook/actions/evidence"
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/internal/command"
 	"certbook/playbooks/launch"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -46,7 +48,7 @@ attention.`,
   certbook plan ./mine.yaml -i inventory.yaml -f site.yaml --diff`,
 		Args: arguments(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			next := sameHostsWords(cmd.Flags())(append([]string{"run"}, args...)...)
+			next := sameWork(cmd.Flags(), append([]string{"run"}, args...)...)
 			return showPlan(cmd.Context(), std, docs, opt, playbookName(args), detailed, next)
 		},
 	}
@@ -66,7 +68,7 @@ attention.`,
 }
 
 // showPlan prints what a run would change. next is the command line of that run.
-func showPlan(ctx context.Context, std streams, docs documents, opt options, playbook string, detailed bool, next []string) error {
+func showPlan(ctx context.Context, std streams, docs documents, opt options, playbook string, detailed bool, next command.Line) error {
 	if err := cmp.Or(opt.checkWith(planFormats), checkPage(std, opt.output)); err != nil {
 		return err
 	}
@@ -124,17 +126,17 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 			return usageError{display.Errorf("--out: this plan is a preview of %s, so it cannot be run and was not saved; leave out that time", at)}
 		}
 		heading = std.style(std.out, false).Say("To do this when the window is open:")
-		next = withoutPreview(next, at)
+		next = next.WithoutSet(func(assignment string) bool { return strings.Contains(assignment, at) })
 	}
 	if opt.out != "" {
-		if err := l.savePlan(rep); err != nil {
+		next = inRunDir(opt.runDir, "run", opt.out)
+		if err := l.savePlan(rep, next); err != nil {
 			return err
 		}
-		next = append([]string{"certbook", "run", opt.out}, advice.Words(launch.RunDirFlag(opt.runDir)).List()...)
 	}
 	l.printLacking(rep)
 	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) && len(l.Lacks(rep.Result)) == 0 {
-		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, commandLine(advice.Redacted(next[1:])...)) // The plan may have found more passwords.
+		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, next)
 	}
 	if detailed && (rep.HasStep(engine.StatusPlanned) || rep.Attention) {
 		return cmp.Or(l.outcome(now), error(&exitError{code: 3}))

@@ -24,7 +24,7 @@ run.`,
 		Args: arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if plan {
-				return showPlan(cmd.Context(), std, docs, opt, "prune", false, sameHostsWords(cmd.Flags())("prune"))
+				return showPlan(cmd.Context(), std, docs, opt, "prune", false, sameWork(cmd.Flags(), "prune"))
 			}
 			return runPlaybook(cmd.Context(), std, docs, opt, "prune")
 		},

@@ -53,7 +53,8 @@ The exit code is 0 only if 'certbook check' finds nothing afterwards. It is 3 or
 			if err := opt.check(); err != nil {
 				return err
 			}
-			return repairCluster(cmd.Context(), std, docs, opt, sameHosts(cmd.Flags()), dryRun)
+			next := func(args ...string) string { return sameWork(cmd.Flags(), args...).String() }
+			return repairCluster(cmd.Context(), std, docs, opt, next, dryRun)
 		},
 	}
 	docs.flags(cmd.Flags())

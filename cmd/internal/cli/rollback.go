@@ -80,8 +80,8 @@ func chooseRun(opt options) error {
 		return usageError{display.Errorf(
 			"which run? %s has none whose changes are still in place; use --run-dir for other runs", opt.runDir)}
 	}
-	command := commandLine("rollback", run.ID) + launch.RunDirFlag(opt.runDir)
-	return usageError{withNext(display.Errorf("which run? 'certbook runs' lists them"), display.Message("to roll back the last one: %s", command))}
+	last := inRunDir(opt.runDir, "rollback", run.ID)
+	return usageError{withNext(display.Errorf("which run? 'certbook runs' lists them"), display.Message("to roll back the last one: %s", last))}
 }
 
 func rollback(ctx context.Context, std streams, docs documents, opt options, name string, force bool, done []string) (err error) {

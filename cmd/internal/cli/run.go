@@ -14,6 +14,7 @@ import (
 	"certbook/cmd/certbook/advice"
 	"certbook/engine/report"
 	"certbook/engine/timer"
+	"certbook/internal/command"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 
@@ -248,7 +249,7 @@ func (l job) timerHint(rep result) string {
 		argv = append(argv, in.Playbook)
 	}
 	argv = append(argv, l.RepeatFlags()...)
-	return display.Labeled(style.Say("to renew automatically from now on:"), commandLine(argv...), style.Width)
+	return display.Labeled(style.Say("to renew automatically from now on:"), command.New(argv...).ForUser().String(), style.Width)
 }
 
 // printReport prints the report of a run. The JSON form includes what to do next.

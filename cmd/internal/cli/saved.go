@@ -10,6 +10,7 @@ import (
 
 	"certbook/engine/history"
 	"certbook/engine/saved"
+	"certbook/internal/command"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
@@ -23,8 +24,8 @@ func (l job) planOf(rep result) *saved.Plan {
 	return saved.New(rep.Report, version(), rep.Origin.Documents, l.settings.Queries).With(l.settings.Set, overlays)
 }
 
-// savePlan saves a plan in the file of --out, for 'certbook run FILE'.
-func (l job) savePlan(rep result) error {
+// savePlan saves a plan in the file of --out, and prints the command that runs it.
+func (l job) savePlan(rep result, next command.Line) error {
 	var text bytes.Buffer
 	err := l.planOf(rep).Write(&text)
 	if err == nil {
@@ -33,7 +34,7 @@ func (l job) savePlan(rep result) error {
 	if err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	fmt.Fprintf(l.prompts.std.err, "saved; to make exactly these changes: %s%s\n", commandLine("run", l.out), launch.RunDirFlag(l.runDir))
+	fmt.Fprintf(l.prompts.std.err, "saved; to make exactly these changes: %s\n", next)
 	return nil
 }
 

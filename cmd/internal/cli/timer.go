@@ -209,11 +209,7 @@ func timerCommand(f *pflag.FlagSet, fleet, playbook string, skip ...string) ([]s
 		if slices.Contains(skip, flag.Name) {
 			return
 		}
-		values := []string{flag.Value.String()}
-		if list, ok := flag.Value.(pflag.SliceValue); ok {
-			values = list.GetSlice()
-		}
-		for _, value := range values {
+		for _, value := range typedValues(flag) {
 			if command.IsPath(flag.Name, value) {
 				full, err := filepath.Abs(value)
 				if flag.Name != "metrics" { // which is only written, often to a directory of Prometheus
