@@ -275,7 +275,7 @@ code is 1 if a cluster is offline or unhealthy, or its run would fail.`,
 				return err
 			}
 			if len(doc.Lacks) == 0 {
-				doc.RunCommand = j.runCommand(asGiven)
+				doc.RunCommand = j.runCommand(j.file, j.playbook).String()
 			}
 			j.adviseFixes(doc)
 			if err := j.print(doc); err != nil || doc.ExitCode() == 3 && !detailed {

@@ -1,92 +1,32 @@
 package cli
 
 import (
-	"path/filepath"
-	"slices"
-
-	"certbook/engine"
+	"certbook/cmd/internal/fleet/standalone"
 	"certbook/internal/command"
-	"certbook/schema/advice"
-	"certbook/schema/display"
-
-	"github.com/spf13/pflag"
 )
 
-// This file builds the command lines that a command on a fleet passes on, or advises.
+// This file builds the command lines that a command on a fleet advises.
 
-// clusterFlags are the flags of a rollout that the run on each cluster gets.
-var clusterFlags = []string{"overlay", "set", "vars", "exchange", "age-identity", "accept-new", "sudo-password-file", "ssh-config", "sign-key"}
+// command returns 'certbook fleet' with arguments, and with the flags that were given and last at least so long.
+func (j *fleetJob) command(least command.Lifetime, args ...string) command.Line {
+	return command.New("fleet").Add(args...).Repeating(typedFlags(j.given, false), least)
+}
 
-// rolloutFlags are the flags that the command for another rollout repeats.
-var rolloutFlags = append([]string{"limit", "run-dir", "notify", "metrics"}, clusterFlags...)
-
-// pathForm writes a path for a command line. It is either asGiven or absolutePath.
-type pathForm func(path string) string
-
-func asGiven(path string) string { return path }
-
-// absolutePath makes a command work in any directory. If the current one is unknown, the path stays as it is.
-func absolutePath(path string) string {
-	if full, err := filepath.Abs(path); err == nil {
-		return full
+// runCommand returns the command that rolls a playbook out to the same clusters. The default one needs no argument.
+func (j *fleetJob) runCommand(file, playbook string) command.Line {
+	if playbook == playbookName(nil) {
+		return j.command(command.ForWork, "run", file)
 	}
-	return path
+	return j.command(command.ForWork, "run", file, playbook)
 }
 
-// runCommand returns the command line that rolls the playbook out to the same clusters.
-func (j *fleetJob) runCommand(form pathForm) string {
-	args := []string{form(j.file)}
-	switch {
-	case filepath.Ext(j.playbook) != "": // The playbook is a file, and not a built-in one.
-		args = append(args, form(j.playbook))
-	case j.playbook != playbookName(nil): // The default playbook needs no argument.
-		args = append(args, j.playbook)
-	}
-	args = append(args, j.givenFlags(form, rolloutFlags...)...)
-	return fleetCommandLine([]string{"run"}, advice.Redacted(args))
+// repeatCommand returns this rollout as a command that works in any directory.
+func (j *fleetJob) repeatCommand() command.Line {
+	return j.runCommand(j.Fleet.File, standalone.StoredName(j.playbook)).Absolute()
 }
 
-// commandLine returns 'certbook fleet' with arguments, and with those of the named flags that were given.
-// It works in any directory.
-func (j *fleetJob) commandLine(args, flags []string) string {
-	return fleetCommandLine(args, advice.Redacted(j.givenFlags(absolutePath, flags...)))
-}
-
-func fleetCommandLine(args, more []string) string {
-	return display.Command(engine.Command{Argv: slices.Concat([]string{"certbook", "fleet"}, args, more)}.Line())
-}
-
-// givenFlags returns those of the named flags that were given, as arguments for another command.
-func (j *fleetJob) givenFlags(form pathForm, names ...string) (args []string) {
-	j.given.Visit(func(flag *pflag.Flag) {
-		if slices.Contains(names, flag.Name) {
-			args = append(args, repeatFlag(flag, "--"+flag.Name, form)...)
-		}
-	})
-	return args
-}
-
-func isAmong(names ...string) func(string) bool {
-	return func(name string) bool { return slices.Contains(names, name) }
-}
-
-// repeatFlag returns the arguments that give a flag its present value, under one of its names.
-func repeatFlag(flag *pflag.Flag, name string, form pathForm) (args []string) {
-	values := []string{flag.Value.String()}
-	if flag.Value.Type() == "bool" {
-		if values[0] == "true" {
-			return []string{name}
-		}
-		return nil
-	}
-	if list, ok := flag.Value.(pflag.SliceValue); ok {
-		values = list.GetSlice()
-	}
-	for _, value := range values {
-		if command.IsPath(flag.Name, value) {
-			value = form(value)
-		}
-		args = append(args, name, value)
-	}
-	return args
+// rollbackCommand returns 'certbook fleet rollback' with these arguments. It has no overlays and variables,
+// which were given for another playbook.
+func (j *fleetJob) rollbackCommand(args ...string) string {
+	return j.command(command.Always, append([]string{"rollback"}, args...)...).Absolute().String()
 }

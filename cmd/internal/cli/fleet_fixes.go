@@ -7,6 +7,7 @@ import (
 
 	"certbook/cmd/internal/fleet"
 	fleetview "certbook/cmd/internal/fleet/view"
+	"certbook/internal/command"
 	"certbook/internal/procedure"
 	"certbook/playbooks/launch"
 	"certbook/schema/advice"
@@ -37,12 +38,8 @@ func (j *fleetJob) fixCommand(fix, clusters []string, settings advice.Settings) 
 	if j.forTimer { // The reader of a timer's message is in another directory.
 		file = j.Fleet.File
 	}
-	return fleetCommandLine([]string{"run", file, cmp.Or(settings.Copy, fix[0])}, slices.Concat(
-		advice.Advice{}.WithSettings(settings).Flags.List(),
-		fix[1:],
-		[]string{"--limit", strings.Join(clusters, ",")},
-		j.givenFlags(asGiven, "run-dir", "age-identity", "sudo-password-file", "ssh-config", "sign-key"),
-	))
+	run := command.New("fleet", "run", file, cmp.Or(settings.Copy, fix[0])).Add(flagsOf(settings)...).Add(fix[1:]...)
+	return run.With("--limit", strings.Join(clusters, ",")).Repeating(typedFlags(j.given, false), command.Always).String()
 }
 
 // adviseRenewal gives the result of a check or of the status the commands that renew the due clusters, with some more
@@ -88,7 +85,7 @@ func (j *fleetJob) differences(clusters []string, lacks fleetview.Lacks) (lines 
 		old.Set = append(old.Set, advice.LastingFor(book.BasedOn.Value, typed.Set, advice.ForWork, advice.Permission, advice.ForRun)...)
 		old.Copy = cmp.Or(old.Copy, book.BasedOn.Value)
 		switch command := j.rolloutWith(old, r.Limit); {
-		case slices.ContainsFunc(r.Clusters, isAmong(lacking...)), getsStepsOfAnother:
+		case slices.ContainsFunc(r.Clusters, func(name string) bool { return slices.Contains(lacking, name) }), getsStepsOfAnother:
 			lines = append(lines, display.Message("%s: %s", display.Message("to run with those steps"), command))
 		case r.SecondLabel != "":
 			note := display.Message("compared with the last run on %s, this one goes %s", display.Names(r.Clusters, 8), todaysLabel)
@@ -101,16 +98,12 @@ func (j *fleetJob) differences(clusters []string, lacks fleetview.Lacks) (lines 
 // rolloutWith returns the command line that rolls the playbook out with other settings. Without a limit, it is for the
 // same clusters as this command.
 func (j *fleetJob) rolloutWith(settings advice.Settings, limit []string) string {
-	args := []string{"run", j.file}
+	run := command.New("fleet", "run", j.file)
 	if playbook := cmp.Or(settings.Copy, j.playbook); playbook != playbookName(nil) {
-		args = append(args, playbook)
+		run = run.Add(playbook)
 	}
-	kept := slices.DeleteFunc(slices.Clone(rolloutFlags), isAmong("overlay", "vars", "set"))
-	if limit != nil {
-		args = append(args, "--limit", strings.Join(limit, ","))
-		kept = slices.DeleteFunc(kept, isAmong("limit"))
-	}
-	return fleetCommandLine(args, append(j.givenFlags(asGiven, kept...), advice.Advice{}.WithSettings(settings).Flags.List()...))
+	kept := typedFlags(j.given, false).Without("overlay", "vars", "set")
+	return run.With("--limit", strings.Join(limit, ",")).Repeating(kept, command.ForWork).Add(flagsOf(settings)...).String()
 }
 
 // dueIn returns the names of the clusters that a rollout would change.

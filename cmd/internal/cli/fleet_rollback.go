@@ -8,6 +8,7 @@ import (
 
 	"certbook/cmd/internal/fleet/standalone"
 	fleetview "certbook/cmd/internal/fleet/view"
+	"certbook/internal/command"
 	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -101,8 +102,8 @@ func (j *fleetJob) rollBack(ctx context.Context, args []string, planOnly bool) e
 		fmt.Fprintln(j.std.err, style.Say("To be undone: rollout %s (%s).", target.ID, playbook))
 	}
 
-	flags := append([]string{"limit", "run-dir", "notify", "metrics"}, clusterFlags...)
-	order := standalone.Order{Undo: target.ID, Command: j.commandLine([]string{"rollback", j.Fleet.File, target.ID}, flags)}
+	again := j.command(command.ForWork, "rollback", j.Fleet.File, target.ID).Absolute()
+	order := standalone.Order{Undo: target.ID, Command: again.String()}
 	switch {
 	case planOnly:
 		doc, err := j.planRollback(ctx, order)
@@ -114,7 +115,7 @@ func (j *fleetJob) rollBack(ctx context.Context, args []string, planOnly bool) e
 		}
 		return exitWith(doc.ExitCode())
 	case j.yes:
-		order.Command += " --yes"
+		order.Command = again.Add("--yes").String()
 	case !j.std.terminal():
 		return usageError{display.Errorf("no terminal to ask for confirmation; check the plan with --plan, then use --yes")}
 	default:
@@ -154,13 +155,6 @@ func (j *fleetJob) reportOtherHarm(rollout string) error {
 		return exitWith(3)
 	}
 	return nil
-}
-
-// rollbackCommand returns 'certbook fleet rollback' with these arguments. It has no overlays and variables,
-// which were given for another playbook.
-func (j *fleetJob) rollbackCommand(args ...string) string {
-	flags := []string{"run-dir", "age-identity", "sudo-password-file", "ssh-config", "sign-key"}
-	return j.commandLine(append([]string{"rollback"}, args...), flags)
 }
 
 // undoCommand returns the command line that undoes a rollout on the clusters of this fleet.

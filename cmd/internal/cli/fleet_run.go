@@ -18,6 +18,7 @@ import (
 	fleetview "certbook/cmd/internal/fleet/view"
 	"certbook/engine"
 	"certbook/engine/timer"
+	"certbook/internal/command"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
@@ -88,9 +89,9 @@ func (j *fleetJob) run(ctx context.Context, args []string, order standalone.Orde
 		order.AskApproval = j.ask
 	}
 	surviveSIGPIPE()
-	order.Playbook, order.Unattended, order.Command = j.playbook, j.forTimer, j.runCommand(absolutePath)
+	order.Playbook, order.Unattended, order.Command = j.playbook, j.forTimer, j.repeatCommand().String()
 	if j.yes || j.forTimer {
-		order.Command += " --yes"
+		order.Command = j.repeatCommand().Add("--yes").String()
 	}
 	order.Alarm = func(doc *fleetview.FleetDocument) { j.alarm(ctx, order, doc) }
 	return j.rollAndReport(ctx, order)
@@ -188,21 +189,17 @@ func (j *fleetJob) requireCanaries(dismissed []string) error {
 		if slices.Contains(dismissed, canary.Name) {
 			continue
 		}
-		command := j.runCommand(absolutePath)
-		withFlag := func(flag string) string {
-			return command + " " + engine.Command{Argv: []string{flag, canary.Name}}.Line()
-		}
 		advice := display.Message("list that cluster in the first wave of the fleet")
 		switch {
 		case canary.Listed:
-			advice = display.Message("to try it there first: %s", withFlag("--limit"))
+			advice = display.Message("to try it there first: %s", j.repeatCommand().Add("--limit", canary.Name))
 		case canary.File != "":
-			advice = display.Message("to try it there first: %s", j.commandLine([]string{"run", canary.File, standalone.StoredName(j.playbook)},
-				append([]string{"run-dir"}, clusterFlags...)))
+			ofOtherFleet := j.command(command.ForWork, "run", canary.File, standalone.StoredName(j.playbook)).Absolute()
+			advice = display.Message("to try it there first: %s", ofOtherFleet.Without("limit", "notify", "metrics"))
 		}
 		problem := display.Errorf("the playbook %s has made the canary %s unhealthy, and this rollout would leave that cluster out",
 			j.playbook, canary.Name)
-		risk := display.Message("or accept the risk, and go on without it: %s", withFlag("--dismiss"))
+		risk := display.Message("or accept the risk, and go on without it: %s", j.repeatCommand().Add("--dismiss", canary.Name))
 		return usageError{withNext(problem, advice, risk)}
 	}
 	return nil
@@ -210,8 +207,7 @@ func (j *fleetJob) requireCanaries(dismissed []string) error {
 
 // prepareTasks sets what the processes of the clusters are started with.
 func (j *fleetJob) prepareTasks() (err error) {
-	isSet := func(name string) bool { return name == "set" } // The controller gives each cluster its variables.
-	j.Flags = j.givenFlags(asGiven, slices.DeleteFunc(slices.Clone(clusterFlags), isSet)...)
+	j.Flags = typedFlags(j.given, false).For("fleet task", command.ForWork).Words()
 	j.Options.Prompter = nil // as in those processes
 	j.Program, err = os.Executable()
 	return err
