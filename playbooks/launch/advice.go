@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"certbook/engine"
+	"certbook/internal/command"
 	"certbook/internal/procedure"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema"
@@ -76,14 +77,12 @@ func membersAfter(in *engine.Invocation, inventory *schema.Inventory) []string {
 
 // AccessFlags returns the flags that a command needs to reach the hosts.
 func (o *Options) AccessFlags() []string {
-	flags := slices.Clone(o.SudoFlags)
-	for _, file := range o.Identities {
-		flags = append(flags, "--age-identity", file)
-	}
-	if o.SSHConfig != "" {
-		flags = append(flags, "--ssh-config", o.SSHConfig)
-	}
-	return flags
+	return command.New(o.SudoFlags...).With("--age-identity", o.Identities...).With("--ssh-config", o.SSHConfig).Words()
+}
+
+// flagsToContinue returns the flags of the command that resumes this run, or that repeats it if it is a rollback.
+func (j *Job) flagsToContinue() string {
+	return j.earlier.rollbackFlags.Tail() + RunDirFlag(j.cluster.opt.RunDir)
 }
 
 // ending returns what the adviser needs to know about a result.

@@ -6,6 +6,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/command"
 	"certbook/playbooks/internal/rollback"
 )
 
@@ -26,7 +27,7 @@ type earlierRuns struct {
 	undo     *engine.Undo
 	rotation *rollback.Rotation // the only rotation that the job may back out of; may be nil
 
-	rollbackOptions *Options // The command that finishes a rollback repeats their flags, so that it does no more.
+	rollbackFlags command.Line // The command that finishes a rollback repeats these, so that it does no more.
 
 	madeUpFor []history.MissedCleanup // what a job that takes over runs in the place of the operation, through undo
 }
@@ -63,7 +64,7 @@ func (j *Job) continued(plan *engine.Plan) (*engine.Plan, error) {
 		undo.Force = rollback.IsForced(plan)
 		plan = plan.Undoing(undo)
 	}
-	err := plan.Undecided(RunDirFlag(j.cluster.opt.RunDir))
+	err := plan.Undecided(j.flagsToContinue())
 	if err != nil && !errors.As(err, new(*engine.UndecidedError)) {
 		err = usageError{err}
 	}

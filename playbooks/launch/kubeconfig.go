@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions/access"
 	"certbook/engine"
+	"certbook/internal/command"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema"
 	"certbook/schema/advice"
@@ -75,9 +76,7 @@ func (c *Cluster) kubeconfigJob(ctx context.Context, request access.Request) (*J
 	}
 	origin := engine.Origin{Invocation: invocation}
 	request.Cluster = invocation.Cluster
-	if flags := c.adviser(origin, inventory).Scope().Complete(advice.Check()).Flags; flags != "" {
-		request.Flags = " " + string(flags)
-	}
+	request.Flags = command.New(c.adviser(origin, inventory).Scope().Complete(advice.Check()).Flags.List()...).Tail()
 	key, err := c.signKey(ctx)
 	if err != nil {
 		return nil, err

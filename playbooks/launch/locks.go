@@ -24,7 +24,7 @@ func (j *Job) locking() engine.Locking {
 		Owner:     login + "@" + machine,
 		PID:       os.Getpid(),
 		Break:     c.opt.BreakLock,
-		Flag:      j.earlier.rollbackOptions.rollbackFlags() + RunDirFlag(c.opt.RunDir),
+		Flag:      j.flagsToContinue(),
 		Resumable: c.runs().Resumable,
 		Related:   func(run string) bool { return j.earlier.includes(run) || j.isOver(run) },
 	}

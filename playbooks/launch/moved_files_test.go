@@ -48,9 +48,9 @@ func TestResumedRunOnlyLogsNewFilesIfItsInventoryIsGone(t *testing.T) {
 }
 
 func TestCommandThatFinishesARollbackHasItsFlags(t *testing.T) {
-	assert.Empty(t, new(Options).rollbackFlags())
+	assert.Empty(t, new(Options).rollbackFlags().Tail())
 	o := Options{Documents: Documents{Limit: "m1", Overlays: []string{"/site.yaml"}, Vars: []string{"/vars.yaml"}, Set: []string{"restart=none"}}}
 	for _, flag := range []string{" --limit m1", " -f /site.yaml", " --vars /vars.yaml", " --set restart=none"} {
-		assert.Contains(t, o.rollbackFlags(), flag)
+		assert.Contains(t, o.rollbackFlags().Tail(), flag)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/notify"
+	"certbook/internal/command"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema/display"
 )
@@ -135,5 +136,5 @@ func RunDirFlag(dir string) string {
 	if dir == DefaultRunDir() {
 		return ""
 	}
-	return " --run-dir " + engine.Command{Argv: []string{dir}}.String()
+	return command.New("--run-dir", dir).Tail()
 }

@@ -17,7 +17,7 @@ func (j *Job) addQuestionAfterLoss(r *Result, plan *engine.Plan) {
 	if err != nil || !faultsOf(past.Run).hasLoss {
 		return
 	}
-	undecided := plan.Remaining(past.Done).Undecided(RunDirFlag(j.cluster.opt.RunDir))
+	undecided := plan.Remaining(past.Done).Undecided(j.flagsToContinue())
 	if !errors.As(undecided, new(*engine.UndecidedError)) {
 		return
 	}

@@ -11,9 +11,9 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/command"
 	"certbook/internal/setflag"
 	"certbook/playbooks/internal/rollback"
-	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -53,20 +53,13 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	j.origin.Undoes = past.Run.ID
 	j.docs = j.docs.Inheriting("renew_before", then).Inheriting("restart_anyway", then)
 	j.docs = j.docs.WithVariables(rollback.Variables(c.runs(), past, j.docs.Inventory)).InheritingForHooks(then)
-	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, undo: c.undo(ctx, past), rollbackOptions: &c.opt}
+	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, undo: c.undo(ctx, past), rollbackFlags: c.opt.rollbackFlags()}
 	return j, nil
 }
 
-// rollbackFlags returns the flags that say what a rollback does, with a space before each. It returns "" for nil.
-// Only a compiled plan knows all passwords in the values of --set, so the result must not be kept from before that.
-func (o *Options) rollbackFlags() string {
-	if o == nil {
-		return ""
-	}
-	in, _ := o.absoluteInvocation("") // It only fails if the current directory is gone.
-	command := advice.Advice{Verb: advice.VerbRollback, Limit: in.Limit}
-	command = command.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set})
-	return strings.TrimPrefix(string(advice.Join(command.Arguments()...)), string(advice.VerbRollback))
+// rollbackFlags returns the flags that say what a rollback does.
+func (o *Options) rollbackFlags() command.Line {
+	return command.New().With("-f", o.Overlays...).With("--vars", o.Vars...).With("--set", o.Set...).With("--limit", o.Limit).Absolute()
 }
 
 // limitTo returns Limit, narrowed to the hosts that the run changed.
@@ -106,7 +99,7 @@ func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, er
 		rotation: rollback.RotationOf(past.Run, past.Done.Activity()),
 		undo:     c.undo(ctx, past), // The run may have left a host drained.
 
-		rollbackOptions: &c.opt,
+		rollbackFlags: c.opt.rollbackFlags(),
 	}
 	return j, nil
 }
