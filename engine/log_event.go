@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"certbook/internal/command"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -354,19 +355,6 @@ type HostChoice struct {
 
 // Flags returns the flags for this choice with the given first inventory.
 func (c HostChoice) Flags(inventory string) []string {
-	var words []string
-	add := func(flag string, values ...string) {
-		for _, value := range values {
-			if value != "" {
-				words = append(words, flag, value)
-			}
-		}
-	}
-	add("-i", inventory)
-	add("-i", c.MoreInventories...)
-	add("--ansible-config", c.AnsibleConfig)
-	add("--masters", c.Masters)
-	add("--workers", c.Workers)
-	add("--etcd", c.Etcd)
-	return words
+	flags := command.New().With("-i", inventory).With("-i", c.MoreInventories...).With("--ansible-config", c.AnsibleConfig)
+	return flags.With("--masters", c.Masters).With("--workers", c.Workers).With("--etcd", c.Etcd).Words()
 }

@@ -86,7 +86,7 @@ func (w *world) begin() {
 			s.join(w.now.Add(time.Duration(w.IntN(365)) * day))
 		}
 		w.sites = append(w.sites, s)
-		w.do(s, command{playbook: advice.CheckOnly})
+		w.do(s, typedCommand{playbook: advice.CheckOnly})
 	}
 }
 
@@ -105,7 +105,7 @@ func (w *world) move(s *site) {
 func (w *world) event(s *site) {
 	for _, other := range w.sites { // The status would rightly forget it.
 		if w.now.Sub(w.lastSeen[other.number]) > 300*day {
-			w.do(other, command{playbook: advice.CheckOnly})
+			w.do(other, typedCommand{playbook: advice.CheckOnly})
 		}
 	}
 	m := oneOf(w, s.masters...)
@@ -114,13 +114,13 @@ func (w *world) event(s *site) {
 	w.tell(s, event+" "+m.name)
 	switch event {
 	case "run":
-		w.do(s, command{playbook: oneOf(w, advice.Renew, advice.CheckOnly), limit: limit, days: oneOf(w, 0, 0, 2, 400)})
+		w.do(s, typedCommand{playbook: oneOf(w, advice.Renew, advice.CheckOnly), limit: limit, days: oneOf(w, 0, 0, 2, 400)})
 	case "timer":
-		w.do(s, command{playbook: advice.Renew, isTimer: true})
+		w.do(s, typedCommand{playbook: advice.Renew, isTimer: true})
 	case "check":
-		w.do(s, command{playbook: advice.CheckOnly, isCheck: true, limit: limit, days: oneOf(w, 0, 0, 1, 60, 400), onlyFiles: w.IntN(5) == 0, oldOwnConfig: w.IntN(5) == 0})
+		w.do(s, typedCommand{playbook: advice.CheckOnly, isCheck: true, limit: limit, days: oneOf(w, 0, 0, 1, 60, 400), onlyFiles: w.IntN(5) == 0, oldOwnConfig: w.IntN(5) == 0})
 	case "rollback":
-		w.do(s, command{playbook: "rollback", limit: limit})
+		w.do(s, typedCommand{playbook: "rollback", limit: limit})
 	case "advice":
 		w.followAdvice(s)
 	case "by hand":
@@ -128,7 +128,7 @@ func (w *world) event(s *site) {
 		m.isStale = w.IntN(2) == 0
 	case "outage":
 		m.isOff = true
-		w.do(s, command{playbook: advice.Renew, isTimer: true})
+		w.do(s, typedCommand{playbook: advice.Renew, isTimer: true})
 		m.isOff = m.isOff && w.IntN(4) == 0
 	case "move":
 		if filepath.Ext(s.path) == ".yaml" {
@@ -150,7 +150,7 @@ func (w *world) event(s *site) {
 }
 
 // do carries a command out, and saves its result.
-func (w *world) do(s *site, c command) {
+func (w *world) do(s *site, c typedCommand) {
 	isAmbiguous := s.isMisnamed || s.name == "" && s.path == w.dir
 	if isAmbiguous { // Nothing could tell which cluster this is, unless a known master answers.
 		known := slices.IndexFunc(s.masters, func(m *master) bool { return !m.seenEnd.IsZero() })
@@ -255,7 +255,7 @@ func (w *world) followAdvice(s *site) {
 		advised := firstCommand(shown)
 		w.expect(tries < 2, "the advice makes the status green")
 		w.expect(s.isMisnamed || slices.Contains(advised.Flags.List(), s.path), "the advice names the present inventory")
-		pasted := command{playbook: advice.Renew}
+		pasted := typedCommand{playbook: advice.Renew}
 		if advised.Runs(advice.CheckOnly) {
 			pasted.playbook = advice.CheckOnly
 		}

@@ -72,8 +72,8 @@ func (s *site) expiry(m *master, days int, at time.Time) certs.Expiry {
 	return e
 }
 
-// command is what somebody has typed.
-type command struct {
+// typedCommand is what somebody has typed.
+type typedCommand struct {
 	playbook     string
 	isCheck      bool // It is 'certbook check'.
 	isTimer      bool
@@ -84,7 +84,7 @@ type command struct {
 }
 
 // execute carries a command out, and returns its report.
-func (s *site) execute(c command, at time.Time) (*engine.Report, *engine.Invocation) {
+func (s *site) execute(c typedCommand, at time.Time) (*engine.Report, *engine.Invocation) {
 	in := &engine.Invocation{Playbook: c.playbook, Inventory: s.path, Cluster: s.name, Limit: c.limit}
 	days := s.renewBefore
 	if c.days > 0 {

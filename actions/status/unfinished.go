@@ -7,6 +7,7 @@ import (
 	"certbook/actions"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/command"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -44,7 +45,7 @@ func (s Store) Locks(c Cluster) []Lock {
 // SetUnfinished records which of the open operations are on this cluster. flags is what the
 // commands that it suggests need to find the runs, such as " --run-dir runs".
 func (c *Cluster) SetUnfinished(open []history.Operation, flags string) {
-	c.Unfinished, c.runDir = nil, runDirIn(flags)
+	c.Unfinished, c.runDir = nil, command.New(command.Split(flags)...).Value("run-dir")
 	scope := c.scope()
 	for _, op := range open {
 		if !c.Keys().Has(op.Last().Origin.Invocation) {

@@ -129,6 +129,9 @@ func (l Line) Values(flag string) (values []string) {
 	return values
 }
 
+// Value returns that of a flag, or "". Repeating a flag with hosts is like a comma.
+func (l Line) Value(flag string) string { return strings.Join(l.Values(flag), ",") }
+
 // Words returns the arguments for a process. They may have passwords.
 func (l Line) Words() (words []string) {
 	for _, a := range l.args {

@@ -37,7 +37,7 @@ func Parse(text string) Advice {
 func (a Advice) withFlags(words []string) Advice {
 	flags := command.New(words...)
 	a.Set, a.BreakLock = Join(flags.Values("set")...), flags.Values("break-lock") != nil
-	a.Masters, a.Limit = strings.Join(flags.Values("masters"), ","), strings.Join(flags.Values("limit"), ",")
+	a.Masters, a.Limit = flags.Value("masters"), flags.Value("limit")
 	a.Flags = Join(flags.Without("set", "break-lock", "masters", "limit").Words()...)
 	return a
 }

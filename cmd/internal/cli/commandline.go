@@ -17,8 +17,7 @@ import (
 func typedScope(cmd *cobra.Command, operands []string) advice.Scope {
 	hosts, rest := typedFlags(cmd.Flags(), true).Cut(command.ForCluster)
 	access, _ := rest.Cut(command.Always)
-	scope := advice.Scope{Hosts: hosts.Without("cluster").Words(), Access: access.Without("run-dir").Words()}
-	scope.RunDir = strings.Join(access.Values("run-dir"), "")
+	scope := advice.Scope{Hosts: hosts.Without("cluster").Words(), Access: access.Without("run-dir").Words(), RunDir: access.Value("run-dir")}
 	if cmd.HasParent() && cmd.Parent().Name() == "fleet" && len(operands) > 0 {
 		scope.Fleet = operands[0]
 	}

@@ -4,11 +4,11 @@ package threshold
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
 	"certbook/actions/certs"
+	"certbook/internal/command"
 	"certbook/schema"
 	"certbook/schema/advice"
 )
@@ -67,10 +67,7 @@ func IsSetBy(assignment string) bool { return strings.HasPrefix(assignment, "ren
 
 // Without returns some advice without the threshold that it has inherited from a command.
 func Without(a advice.Advice) advice.Advice {
-	flags := a.Flags.List()
-	if i := slices.IndexFunc(flags, IsSetBy); i > 0 {
-		a.Flags = advice.Join(slices.Delete(flags, i-1, i+1)...)
-	}
+	a.Flags = advice.Join(command.New(a.Flags.List()...).WithoutSet(IsSetBy).Words()...)
 	return a
 }
 
