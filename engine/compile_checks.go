@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"certbook/engine/language"
+	"certbook/internal/command"
 	"certbook/schema"
 
 	"github.com/expr-lang/expr/types"
@@ -140,9 +141,9 @@ func (c unusedCheck) advice(name string) string {
 	if builtIn, found := strings.CutPrefix(playbook, "<"); found {
 		playbook = strings.TrimSuffix(builtIn, ".yaml>")
 	}
-	list := Command{Argv: []string{"certbook", "playbooks", playbook, "--vars"}}
+	list := command.New("playbooks", playbook, "--vars")
 	return cmp.Or(schema.Suggest(name, c.declared), schema.Suggest(firstWord, c.declared),
-		"; remove it, or find the right name with '"+list.Line()+"'")
+		"; remove it, or find the right name with '"+list.String()+"'")
 }
 
 // warnIfFormer reports whether an earlier release had the variable. Setting it is then only worth a warning.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"certbook/engine/internal/resume"
+	"certbook/internal/command"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -262,9 +263,5 @@ func (p *Plan) Undecided(flag string) error {
 
 // resumeWith returns the command that resumes the operation with an answer about steps.
 func (p *Plan) resumeWith(flag, answer string, steps ...string) string {
-	argv := []string{"resume", p.Run.operation()}
-	for _, step := range steps {
-		argv = append(argv, answer, step)
-	}
-	return display.Command("certbook " + Command{Argv: argv}.Line() + flag)
+	return command.New("resume", p.Run.operation()).With(answer, steps...).Add(command.Split(flag)...).String()
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/internal/command"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -69,14 +70,13 @@ func (a remainsAction) errorAbout(left []stepToUndo) error {
 	// The report would replace an error that has a password, and so lose the flags of a noUndoError.
 	steps, _ := s.secrets.CleanProse("", describeStepsLeft(left))
 	flags, _ := s.secrets.CleanProse("", s.Lock.Flag)
-	argv := append([]string{"rollback", s.undoes}, doneFlags...)
-	command := display.Command("certbook " + Command{Argv: argv}.Line() + flags)
+	again := command.New("rollback", s.undoes).Add(doneFlags...).Add(command.Split(flags)...)
 	if hasFailedUndo { // That may work on another try.
 		return errors.New(display.Message(
 			"the files were restored, but the undo of these steps has failed or does not exist: %s; "+
-				"fix the errors above and repeat the rollback, or undo them by hand, then say so: %s", steps, command))
+				"fix the errors above and repeat the rollback, or undo them by hand, then say so: %s", steps, again))
 	}
-	err := errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, command))
+	err := errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, again))
 	return noUndoError{err, doneFlags}
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"
-	"certbook/schema/advice"
+	"certbook/internal/command"
 	"certbook/schema/display"
 )
 
@@ -237,34 +237,31 @@ func (p *planner) reviewNames() {
 // command returns the command that makes a context work for the user of a certificate, in the same files.
 // For nil, that user is the administrator.
 func (p *planner) command(context string, client *x509.Certificate) string {
-	argv := []string{"certbook", "kubeconfig", "--context", context}
+	update := command.New("kubeconfig", "--context", context)
 	forAdministrator := client == nil || p.isMeantAsAdministrator(client)
 	if !forAdministrator {
-		argv = append(argv, "--user", commonName(client))
+		update = update.Add("--user", commonName(client))
 		for _, group := range kubeconfig.Groups(client) {
-			argv = append(argv, "--group", csvField(group))
+			update = update.Add("--group", csvField(group))
 		}
 	}
 	if !forAdministrator || !p.usesOwnFiles() {
-		for _, name := range p.Files {
-			argv = append(argv, "--kubeconfig", name)
-		}
+		update = update.With("--kubeconfig", p.Files...)
 	}
-	return display.Command(engine.Command{Argv: argv}.Line() + p.Flags)
+	return p.onSameHosts(update)
 }
 
 // withSudo returns the command that fulfils a request for the administrator as root. sudo drops $KUBECONFIG.
 func (r Request) withSudo() string {
-	argv := []string{"kubeconfig"}
-	if r.Context != "" {
-		argv = append(argv, "--context", r.Context)
-	}
+	update := command.New("kubeconfig").With("--context", r.Context).As(command.ProgramWithSudo())
 	if !r.usesOwnFiles() || os.Getenv("KUBECONFIG") != "" {
-		for _, name := range r.Files {
-			argv = append(argv, "--kubeconfig", name)
-		}
+		update = update.With("--kubeconfig", r.Files...)
 	}
-	return advice.ProgramWithSudo() + " " + engine.Command{Argv: argv}.Line() + r.Flags
+	return r.onSameHosts(update)
+}
+
+func (r Request) onSameHosts(line command.Line) string {
+	return line.Add(command.Split(r.Flags)...).String()
 }
 
 // csvField quotes a value of --group, which would otherwise be split at its commas.

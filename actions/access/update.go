@@ -11,6 +11,7 @@ import (
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"
+	"certbook/internal/command"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -80,7 +81,7 @@ func (a *update) Check(ctx context.Context, p engine.Probe) (res engine.Result, 
 	a.warn(a.planned.warnings...)
 	res.Warnings = slices.Clone(a.warnings)
 	if admin := a.master.admins[0]; a.request.User == "" && admin.Leaf() != nil && isDue(admin.Leaf(), a.master.now) {
-		res.Warnings = append(res.Warnings, display.Message("admin.conf itself %s; renew it with '%s', then run this again", expiry(admin.Leaf(), a.master.now), display.Command("certbook run"+a.request.Flags)))
+		res.Warnings = append(res.Warnings, display.Message("admin.conf itself %s; renew it with '%s', then run this again", expiry(admin.Leaf(), a.master.now), a.request.onSameHosts(command.New("run"))))
 	}
 	return res, nil
 }

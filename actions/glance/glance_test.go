@@ -69,16 +69,16 @@ func TestLook(t *testing.T) {
 func TestNext(t *testing.T) {
 	v := kube.Version{Major: 1, Minor: 34, Patch: 3}
 	for want, m := range map[string]Master{
-		"certbook check": {Root: true, HA: true},
-		"certbook plan":  {Root: true, Due: true},
-		"certbook init":  {Root: true, Due: true, HA: true},
-		"sudo certbook":  {Due: true, HA: true},
+		"check": {Root: true, HA: true},
+		"plan":  {Root: true, Due: true},
+		"init":  {Root: true, Due: true, HA: true},
+		"":      {Due: true, HA: true},
 	} {
-		command, _ := m.next("")
-		require.Equal(t, want, command)
+		args, _ := m.next("")
+		require.Equal(t, want, strings.Join(args, " "))
 	}
-	command, _ := (&Master{Root: true, Due: true, HA: true}).next("inventory.yaml")
-	require.Equal(t, "certbook plan -i inventory.yaml", command)
+	args, _ := (&Master{Root: true, Due: true, HA: true}).next("inventory.yaml")
+	require.Equal(t, []string{"plan", "-i", "inventory.yaml"}, args)
 	require.Equal(t, "This machine is a master with kubeadm v1.34.3.", (&Master{Kubeadm: v}).versions(display.English))
 	require.Equal(t, "This machine is a master with Kubernetes v1.34.3, but there is none.", (&Master{Cluster: v, NoTool: errors.New("there is none")}).versions(display.English))
 }

@@ -8,7 +8,7 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
-	"certbook/schema/advice"
+	"certbook/internal/command"
 	"certbook/schema/display"
 )
 
@@ -22,7 +22,7 @@ func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
 			if m.HA && inventory != "" && args[0] == "repair" {
 				args = append(args, "-i", inventory)
 			}
-			return m.asTyped("certbook " + strings.Join(args, " "))
+			return m.asTyped(args)
 		})
 		return
 	}
@@ -33,17 +33,16 @@ func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
 	for _, line := range lines {
 		fmt.Fprintln(w, display.Wrap(display.Line(line), s.Width, 0))
 	}
-	command, purpose := m.next(inventory)
-	fmt.Fprintf(w, "\n%s %s   # %s\n", s.Say("next:"), m.asTyped(command), s.Text(purpose))
+	args, purpose := m.next(inventory)
+	fmt.Fprintf(w, "\n%s %s   # %s\n", s.Say("next:"), m.asTyped(args), s.Text(purpose))
 }
 
 // asTyped returns a command of certbook with the sudo and the path that this user needs.
-func (m *Master) asTyped(command string) string {
-	_, arguments, _ := strings.Cut(command, "certbook")
+func (m *Master) asTyped(args []string) string {
 	if m.Sudo || !m.Root {
-		return advice.ProgramWithSudo() + arguments
+		return command.New(args...).As(command.ProgramWithSudo()).String()
 	}
-	return advice.Program() + arguments
+	return command.New(args...).ForUser().String()
 }
 
 // needsRepair reports whether something has stopped working, or a person has to act before a renewal can begin.
@@ -70,19 +69,19 @@ func (m *Master) versions(l display.Language) string {
 	return text + "."
 }
 
-// next returns the next command, and what it does.
-func (m *Master) next(inventory string) (command, purpose string) {
+// next returns the arguments of the next command, and what it does.
+func (m *Master) next(inventory string) (args []string, purpose string) {
 	switch {
 	case !m.Root:
-		return "sudo certbook", display.Message("changes nothing")
+		return nil, display.Message("changes nothing")
 	case m.Due && m.HA && inventory != "":
-		return "certbook plan -i " + inventory, display.Message("shows what a renewal of all masters would change")
+		return []string{"plan", "-i", inventory}, display.Message("shows what a renewal of all masters would change")
 	case m.Due && m.HA:
-		return "certbook init", display.Message("finds the other masters, to renew all of them")
+		return []string{"init"}, display.Message("finds the other masters, to renew all of them")
 	case m.Due:
-		return "certbook plan", display.Message("shows what a renewal would change")
+		return []string{"plan"}, display.Message("shows what a renewal would change")
 	}
-	return "certbook check", display.Message("shows the details")
+	return []string{"check"}, display.Message("shows the details")
 }
 
 // Elsewhere says how to begin on a machine that is not a master. other is what node.OtherCluster

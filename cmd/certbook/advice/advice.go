@@ -10,6 +10,7 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/command"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -116,10 +117,9 @@ func Untrusted(err error) error {
 	if !errors.As(err, &untrusted) {
 		return err
 	}
-	line := func(argv ...string) string { return engine.Command{Argv: argv}.Line() }
 	runDir, run := filepath.Split(filepath.Dir(untrusted.Log))
 	return advice.WithNext(err,
-		advice.Manual("read the log: "+display.Command(line("certbook", "audit", "show", untrusted.Log))),
-		advice.Manual("if it is correct, copy the runs to a directory that only you can write to: "+line("cp", "-rT", filepath.Clean(runDir))+" ~/certbook-runs"),
+		advice.Manual("read the log: "+command.New("audit", "show", untrusted.Log).String()),
+		advice.Manual("if it is correct, copy the runs to a directory that only you can write to: "+command.Quote("cp", "-rT", filepath.Clean(runDir))+" ~/certbook-runs"),
 		advice.Manual("try again with run "+run+" and --run-dir ~/certbook-runs"))
 }

@@ -11,6 +11,7 @@ import (
 	"certbook/cmd/internal/schedule"
 	"certbook/engine"
 	"certbook/engine/timer"
+	"certbook/internal/command"
 	"certbook/schema/display"
 )
 
@@ -27,12 +28,12 @@ func warnOfReplacedTimer(notices io.Writer, unit timer.Timer) {
 	if len(lost) == 0 {
 		return
 	}
-	command := []string{installed.Command[0], "install-timer"}
+	again := command.New("install-timer").As(command.Quote(installed.Command[0]))
 	if unit.Name != "certbook" {
-		command = append(command, "--name="+unit.Name)
+		again = again.Add("--name=" + unit.Name)
 	}
 	fmt.Fprintf(notices, "warning: this replaces %s, and the new timer lacks: %s\n", installed.Name, display.Line(engine.Command{Argv: lost}.Line()))
-	fmt.Fprintf(notices, "to keep them, add your new flags to the old command: %s\n", display.Line(engine.Command{Argv: append(command, old...)}.Line()))
+	fmt.Fprintf(notices, "to keep them, add your new flags to the old command: %s\n", display.Line(again.Add(old...).String()))
 }
 
 // installArguments returns the arguments of install-timer that make a timer: its fleet, flags, playbook and times.
