@@ -13,8 +13,8 @@ import (
 
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/view"
-	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/internal/command"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -170,8 +170,8 @@ func (s session) checkDocument(f *fleet.Fleet, found map[string]checked) *view.F
 
 	// A rollout through Temporal would give the playbook to all clusters, so the advice is a rollout at the site.
 	doc.AdviseFixes(func(fix, clusters []string) string {
-		argv := slices.Concat([]string{"certbook", "fleet", "run", s.file}, fix, []string{"--limit", strings.Join(clusters, ",")})
-		return display.Message("at site %s, with the --run-dir of its worker: %s", siteOf[clusters[0]], display.Command(engine.Command{Argv: argv}.Line()))
+		atSite := command.New("fleet", "run", s.file).Add(fix...).Add("--limit", strings.Join(clusters, ","))
+		return display.Message("at site %s, with the --run-dir of its worker: %s", siteOf[clusters[0]], atSite)
 	})
 	return doc
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"certbook/cmd/internal/fleet"
-	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/command"
 	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -55,9 +55,9 @@ func (o order) load(file string) (*fleet.Fleet, error) {
 
 // errRollback refuses to roll out the playbook that undoes a single run.
 func errRollback(file, site string) error {
-	command := display.Command(engine.Command{Argv: []string{"certbook", "fleet", "rollback", file, "--limit", "site=" + site}}.Line())
+	atSite := command.New("fleet", "rollback", file, "--limit", "site="+site)
 	return advice.WithNext(display.Errorf("the playbook %s undoes a single run, and cannot be rolled out", fleet.RollbackPlaybook),
-		advice.Manual(display.Message("at each site, with the --run-dir of its worker: %s", command)))
+		advice.Manual(display.Message("at each site, with the --run-dir of its worker: %s", atSite)))
 }
 
 func startCommand(conn *connection) *cobra.Command {

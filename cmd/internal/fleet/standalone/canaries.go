@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"certbook/cmd/internal/fleet"
-	"certbook/engine"
+	"certbook/internal/command"
 )
 
 // LeftOutCanary is a cluster that a playbook has made unhealthy, and that the selected clusters come after. It was
@@ -63,14 +63,14 @@ func (c *Controller) continueCommand(s *stored) string {
 	if !waitsForOutsider {
 		return s.Command
 	}
-	command := s.Command
+	again := command.Parse(s.Command)
 	for _, cluster := range c.listed {
 		if !slices.ContainsFunc(s.Rollout.Members, func(m fleet.Member) bool { return m.Outside && m.Name == cluster.Name }) {
 			continue
 		}
 		if failure, _ := c.cluster(cluster).FailureOf(s.Rollout.Playbook); failure != nil { // Its row reports an error.
-			command += " " + engine.Command{Argv: []string{"--limit", cluster.Name}}.Line()
+			again = again.Add("--limit", cluster.Name)
 		}
 	}
-	return command
+	return again.String()
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"certbook/cmd/internal/fleet"
-	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/internal/command"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
@@ -293,22 +293,19 @@ func (d *FleetDocument) Quiet() bool {
 
 // advice returns what to do about a cluster, each with a command at its end.
 func (c FleetCluster) advice() []string {
-	command := func(args ...string) string {
-		return display.Command(engine.Command{Argv: append([]string{"certbook"}, args...)}.Line())
-	}
 	switch {
 	case c.level() <= pending:
 		return nil
 	case len(c.Next) > 0:
 		return c.Next
 	case c.Run != "" && c.State == string(fleet.Failed):
-		return []string{display.Message("for details: %s", command("report", "-o", "markdown", c.Run, "--run-dir", c.RunDir))}
+		return []string{display.Message("for details: %s", command.New("report", "-o", "markdown", c.Run, "--run-dir", c.RunDir))}
 	case c.State == string(fleet.Offline):
-		return []string{display.Message("for details: %s", command("ping", "-i", c.Inventory))}
+		return []string{display.Message("for details: %s", command.New("ping", "-i", c.Inventory))}
 	case c.State == string(fleet.Busy):
-		return []string{display.Message("for details: %s", command("locks", "-i", c.Inventory))}
+		return []string{display.Message("for details: %s", command.New("locks", "-i", c.Inventory))}
 	case c.level() == minor && c.State != string(fleet.Waiting), c.level() == urgent, c.State == string(fleet.Unhealthy):
-		check := command("check", "-i", c.Inventory)
+		check := command.New("check", "-i", c.Inventory).String()
 		if c.Alone != nil {
 			check = c.Alone.Check().Command()
 		}

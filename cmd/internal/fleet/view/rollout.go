@@ -3,12 +3,12 @@ package view
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/cmd/internal/fleet"
-	"certbook/engine"
+	"certbook/internal/command"
 	"certbook/schema/display"
-	"certbook/schema/lazy"
 )
 
 // Summary returns a rollout as a [FleetDocument] has it. command continues the rollout.
@@ -164,29 +164,24 @@ func (d *FleetDocument) unproven() (list []string) {
 func (d *FleetDocument) waysOut(l display.Language) (ways [][2]string) {
 	const most = 20 // clusters that one command names
 	obstacles := slices.Concat(d.unproven(), d.haltsAt, d.WaitsFor)
-	command := d.RunCommand
+	again := d.RunCommand
 	if d.Rollout != nil {
-		command = d.Rollout.Command
+		again = d.Rollout.Command
 	}
-	if obstacles == nil || command == "" {
+	if obstacles == nil || again == "" {
 		return nil
 	}
 	if d.RollbackCommand != "" {
 		ways = append(ways, [2]string{l.Say("or undo the whole rollout:"), d.RollbackCommand})
 	}
-	var flags []string
-	for _, name := range obstacles[:min(len(obstacles), most)] {
-		flags = append(flags, "--dismiss", name)
-	}
-	return append(ways, [2]string{l.Say("or accept the risk, and go on:"), command + " " + engine.Command{Argv: flags}.Line()})
+	dismiss := command.Parse(again).With("--dismiss", obstacles[:min(len(obstacles), most)]...)
+	return append(ways, [2]string{l.Say("or accept the risk, and go on:"), dismiss.String()})
 }
-
-// stageFlag matches the flag that has chosen the stage of a rotation. The record of a rollout has its command as a text.
-var stageFlag = lazy.Regexp(` --set[ =]stage=\w+`)
 
 // nextStageCommand returns the command that takes a rotation to its next stage.
 func (r *FleetRollout) nextStageCommand() string {
-	return stageFlag().ReplaceAllString(r.Command, "") + " --set stage=" + r.NextStage
+	isStage := func(assignment string) bool { return strings.HasPrefix(assignment, "stage=") }
+	return command.Parse(r.Command).WithoutSet(isStage).Add("--set", "stage="+r.NextStage).String()
 }
 
 // rollbackConclusion says where a rollback stands.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"certbook/cmd/internal/fleet"
-	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/internal/command"
 	"certbook/schema/display"
 )
 
@@ -283,7 +283,7 @@ func (d *FleetDocument) rolloutSentence(l display.Language) string {
 }
 
 // next returns the next command for the whole fleet, if there is one.
-func (d *FleetDocument) next(l display.Language) (label, command string) {
+func (d *FleetDocument) next(l display.Language) (label, line string) {
 	phase := d.phase()
 	waitsForAPerson := phase == fleet.Halted || phase == fleet.Approval
 	switch {
@@ -296,7 +296,7 @@ func (d *FleetDocument) next(l display.Language) (label, command string) {
 	case phase == fleet.Approval && d.ApproveCommand != "":
 		return l.Say("to approve these plans:"), d.ApproveCommand
 	case phase == fleet.Approval:
-		return l.Say("to approve these plans:"), d.Rollout.Command + " " + engine.Command{Argv: []string{"--approve", d.Rollout.Approve}}.Line()
+		return l.Say("to approve these plans:"), command.Parse(d.Rollout.Command).Add("--approve", d.Rollout.Approve).String()
 	case phase == fleet.Staged && d.Rollout.NextStage == fleet.LastStage:
 		return l.Say("when all clients have new credentials, drop the old keys:"), d.Rollout.nextStageCommand()
 	case phase == fleet.Staged:
@@ -309,7 +309,7 @@ func (d *FleetDocument) next(l display.Language) (label, command string) {
 		return l.Say("to change what is due:"), d.RunCommand
 	case d.Command == Run && d.Has(fleet.Changed):
 		c := d.Clusters[slices.IndexFunc(d.Clusters, func(c FleetCluster) bool { return c.State == string(fleet.Changed) })]
-		return l.Say("each cluster has its own log, such as:"), engine.Command{Argv: []string{"certbook", "report", "-o", "markdown", "--run-dir", c.RunDir}}.Line()
+		return l.Say("each cluster has its own log, such as:"), command.New("report", "-o", "markdown", "--run-dir", c.RunDir).String()
 	}
 	return "", ""
 }
