@@ -63,10 +63,11 @@ func (c Cluster) nextWithChoice() []string {
 	return c.Next
 }
 
-// noteOnMissingFiles names the files of the old command that no longer exist, or returns "".
-func (c Cluster) noteOnMissingFiles() string {
-	if len(c.memory.Site.Pending) > 0 { // Pending work names its own.
-		return ""
+// note names the files of the old command that no longer exist, and the gates and hooks of recent runs. It may be "".
+func (c Cluster) note() string {
+	compared := c.procedures().Compare(advice.Renew, c.today().WithFleet(advice.Renew, procedure.Settings{}), c.today())
+	if len(c.memory.Site.Pending) > 0 { // Pending work names its own missing files.
+		compared = procedure.Comparison{Recent: compared.Recent}
 	}
-	return c.choiceFor(advice.Renew).Note
+	return compared.Choice().Note
 }

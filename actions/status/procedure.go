@@ -49,9 +49,13 @@ func (s Store) withFleets(record procedure.Record, c Cluster) procedure.Record {
 		for _, cluster := range clusters {
 			c.Given = cluster.Name()
 			found, _ := read(In(filepath.Join(dir, c.Given)).stem(c) + ".json") // Other clusters have no such file.
+			if found.Checked.IsZero() {
+				continue
+			}
+			runs, _ := history.Dir(filepath.Join(dir, c.Given)).Runs() // Rollouts report the logs that cannot be read.
+			record = found.withUsed(record, runs)
 			record.Fleet = union(record.Fleet, found.overlaysOfFleet()...)
 			if ofFleet := found.memory.Site; ofFleet.AsOf.After(record.AsOf) {
-				runs, _ := history.Dir(filepath.Join(dir, c.Given)).Runs() // Rollouts report the logs that cannot be read.
 				for _, p := range found.withoutUndone(ofFleet, runs).Procedures {
 					record = record.WithLast(p)
 				}
@@ -73,7 +77,7 @@ func (c Cluster) overlaysOfFleet() []string {
 
 // proceduresAfter returns the stored procedures with what only the logs of the runs know.
 func (c Cluster) proceduresAfter(runs history.Runs, today procedure.Today) procedure.Record {
-	record := c.memory.Site
+	record := c.withUsed(c.memory.Site, runs)
 	record.Fleet = c.overlaysOfFleet()
 	var last *history.Run
 	for _, r := range runs {
@@ -102,6 +106,25 @@ func (c Cluster) proceduresAfter(runs history.Runs, today procedure.Today) proce
 	if last != nil && (Stopped{Operation: runs.Operation(last)}).isHeldBack() {
 		if work := loggedWork(last).Described(today); len(c.Postponed) > 0 || !work.IsRoutine() {
 			record = record.SeenFrom(today).Postponing(work, false)
+		}
+	}
+	return record
+}
+
+// withUsed adds the commands of the cluster to a record, and when one of them has last changed hosts for good.
+func (c Cluster) withUsed(record procedure.Record, runs history.Runs) procedure.Record {
+	record.Used = slices.Concat(record.Used, c.memory.Site.Unlogged)
+	for _, r := range runs {
+		if in := r.Origin.Invocation; in == nil || !procedure.HasProcedure(in.BasedOn) || r.Origin.Undoes != "" || !c.Keys().Has(in) {
+			continue
+		}
+		p := loggedProcedure(r)
+		record.Used = procedure.WithLatest(record.Used, p)
+		isEmergency := r.Origin.Repair.HasCommand() && p.IsEmpty()
+		hasChanged := r.HasReplaced() || r.HasChanged() && !r.Postponed && !r.Waits
+		isInPlace := hasChanged && !leavesNoChange(r.Outcome) && runs.Operation(r).UndoneBy() == nil
+		if isInPlace && !isEmergency && r.Started.After(record.Changed) {
+			record.Changed = r.Started
 		}
 	}
 	return record

@@ -266,7 +266,7 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	for _, next := range c.nextWithChoice() {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Fix(display.Line(l.Text(next)), width, 16))
 	}
-	if note := c.noteOnMissingFiles(); note != "" {
+	if note := c.note(); note != "" {
 		line(l.Say("note"), l.Text(note))
 	}
 	if drop := c.commandToDrop(now); drop != "" {

@@ -211,6 +211,9 @@ func (r *Run) succeeded() bool { return !r.Finished.IsZero() && r.Outcome == eng
 // HasReplaced reports whether the run replaced any file.
 func (r *Run) HasReplaced() bool { return r.hasReplaced }
 
+// HasChanged reports whether the run changed any host, or started to.
+func (r *Run) HasChanged() bool { return len(r.changed) > 0 }
+
 // changedHosts returns the hosts that the run changed, or started to change.
 func (r *Run) changedHosts() []string { return slices.Sorted(maps.Keys(r.changed)) }
 

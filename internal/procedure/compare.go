@@ -16,6 +16,7 @@ type Comparison struct {
 
 	Lacking []File // Only the old command has these gates and hooks of the site.
 	Lost    []File // Its run had these, but no command for this playbook has them today.
+	Recent  []File // Neither command has these, but the last run that has changed hosts had them, or one since.
 
 	date             time.Time
 	missing          []string // These files of the old command no longer exist, and something is lost with them.
@@ -33,11 +34,15 @@ func (c Comparison) DiffersBesidesSteps() bool {
 
 // Choose returns the commands that are advised for a playbook. typed is what that playbook can use of the present command.
 func (r Record) Choose(playbook string, typed Settings, today Today) advice.Choice {
-	c := r.Compare(playbook, today.WithFleet(playbook, typed), today)
+	return r.Compare(playbook, today.WithFleet(playbook, typed), today).Choice()
+}
+
+// Choice returns the two commands in their order, or the only one.
+func (c Comparison) Choice() advice.Choice {
 	c.Today.Exchange = cmp.Or(c.Today.Exchange, c.Old.Exchange) // Like a login, it is no setting to choose between.
 	old := advice.Settings(c.Old)
 	old.Outdated = c.outdated()
-	choice := advice.Choice{First: advice.Settings(c.Today), Note: c.NoteOnMissing()}
+	choice := advice.Choice{First: advice.Settings(c.Today), Note: c.note()}
 	switch {
 	case c.continuesOldWork:
 		choice.First = old
@@ -52,6 +57,21 @@ func (r Record) Choose(playbook string, typed Settings, today Today) advice.Choi
 
 // Compare compares a command for a playbook with the old one. r must be [Record.SeenFrom] today's inventory.
 func (r Record) Compare(playbook string, present Settings, today Today) Comparison {
+	c := r.compareWithOld(playbook, present, today)
+	for _, p := range r.Used {
+		if p.Date.Before(r.Changed) {
+			continue
+		}
+		for _, file := range (Record{Procedures: []Procedure{p}}).compareWithOld(playbook, present, today).Lacking {
+			if !slices.ContainsFunc(slices.Concat(c.Lacking, c.Recent), func(named File) bool { return named.Path == file.Path }) {
+				c.Recent = append(c.Recent, file)
+			}
+		}
+	}
+	return c
+}
+
+func (r Record) compareWithOld(playbook string, present Settings, today Today) Comparison {
 	p, isKnown := r.Old(playbook)
 	if !isKnown { // The command can only lack the overlays of its fleet.
 		p.Playbook, p.Settings = playbook, present

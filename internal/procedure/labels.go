@@ -27,11 +27,14 @@ func (c Comparison) OldLabel() string {
 	return label
 }
 
-// WithOldSteps introduces the old command to a run that lacks its steps. It names the steps that this run has instead.
+// WithOldSteps introduces the old command to a run that lacks its steps. It names the steps that it lacks itself.
 func (c Comparison) WithOldSteps() string {
-	text := display.Message("to run with those steps")
+	text, lacked := display.Message("to run with those steps"), without([]string{Describe(c.Recent)}, "")
 	if slices.ContainsFunc(c.ofToday, func(d difference) bool { return d.kind == addsStep }) {
-		return display.Message("%s, but without %s", text, joined(c.describe(c.Today, c.Old, c.ofToday)))
+		lacked = append(lacked, c.describe(c.Today, c.Old, c.ofToday)...)
+	}
+	if len(lacked) > 0 {
+		return display.Message("%s, but without %s", text, joined(lacked))
 	}
 	return text
 }
@@ -137,4 +140,13 @@ func (c Comparison) NoteOnMissing() string {
 		return ""
 	}
 	return display.Message("not found, and so left out of the last run's command: %s", display.Names(c.missing, 0))
+}
+
+// note names what neither command has.
+func (c Comparison) note() string {
+	if len(c.Recent) == 0 {
+		return c.NoteOnMissing()
+	}
+	recent := display.Message("recent runs also had these gates or hooks: %s; to always run them, list the file under overlays: in the inventory", Describe(c.Recent))
+	return strings.TrimPrefix(c.NoteOnMissing()+"; "+recent, "; ")
 }

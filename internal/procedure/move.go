@@ -71,11 +71,12 @@ func (m Move) file(f File) File {
 // SeenFrom returns the record with its files as they are found from today's inventory, and with its work described.
 func (r Record) SeenFrom(today Today) Record {
 	if filepath.IsAbs(today.Inventory) {
-		r.Procedures = mapped(r.Procedures, func(p Procedure) Procedure {
+		moved := func(p Procedure) Procedure {
 			move := Move{p.Inventory, today.Inventory}
 			p.Inventory, p.Settings, p.Files = move.To, move.settings(p.Settings), mapped(p.Files, move.file)
 			return p
-		})
+		}
+		r.Procedures, r.Used = mapped(r.Procedures, moved), mapped(r.Used, moved)
 	}
 	r.Pending = mapped(r.Pending, func(w Work) Work {
 		move := Move{w.Inventory, today.Inventory}

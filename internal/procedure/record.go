@@ -14,6 +14,20 @@ type Record struct {
 	AsOf    time.Time `json:"as_of,omitzero"` // The record includes the runs that have started before this time.
 
 	Fleet []string `json:"-"` // A fleet has last given the cluster these overlays. The status stores them itself.
+
+	// Unlogged has the commands that have left no log, such as that of a timer which was held back.
+	Unlogged []Procedure `json:"unlogged,omitempty"`
+
+	Used    []Procedure `json:"-"` // It has these and the commands of the logs, whatever has become of their runs.
+	Changed time.Time   `json:"-"` // The last run that has changed hosts, and was not undone, has started then.
+}
+
+// WithLatest returns some procedures with one more, which replaces an earlier use of the same command.
+func WithLatest(list []Procedure, p Procedure) []Procedure {
+	isSame := func(other Procedure) bool {
+		return other.Playbook == p.Playbook && slices.Equal(other.Parts(), p.Parts())
+	}
+	return append(slices.DeleteFunc(slices.Clone(list), isSame), p)
 }
 
 // Of returns the procedure of a built-in playbook, which is empty if that was never used.

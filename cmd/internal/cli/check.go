@@ -133,7 +133,7 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 	reportNotRun(std, rep.Report)
 	l.Diagnose(rep.Result)
 	v.next.scope, v.next.set, v.next.warn = l.Scope(), docs.Set, v.warn
-	noteMissingFiles(std, v.next.scope, rep.Report.Route)
+	noteWhatIsLacking(std, v.next.scope, rep.Report.Route)
 	found := overview.New(rep.Report, time.Now())
 	if v.output == "nagios" {
 		code, err := overview.Nagios(std.out, found, dueWithin(found))
@@ -222,14 +222,14 @@ func (v view) print(std streams, found overview.Overview) (err error) {
 	return err
 }
 
-// noteMissingFiles names the files of the old command that no longer exist, if a route advises a run without them.
-func noteMissingFiles(std streams, scope advice.Scope, route []advice.Step) {
+// noteWhatIsLacking names the files and steps of earlier runs that a run of a route would lack.
+func noteWhatIsLacking(std streams, scope advice.Scope, route []advice.Step) {
 	for _, step := range route {
 		if step.Advice.Verb != advice.VerbRun {
 			continue
 		}
 		if note := scope.ChoiceFor(step.Advice).Note; note != "" {
-			fmt.Fprintln(std.err, display.Line(std.style(std.err, false).Text(display.Message("note: %s", note))))
+			printDifferences(std, nil, []string{note})
 			return
 		}
 	}

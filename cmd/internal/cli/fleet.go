@@ -169,7 +169,7 @@ func (j *fleetJob) plan(ctx context.Context, dismiss []string) (*fleetview.Fleet
 	return j.survey(ctx, func(ctx context.Context, done func()) (*fleetview.FleetDocument, error) {
 		doc, err := j.Plan(ctx, j.playbook, dismiss, done)
 		if err == nil {
-			doc.RunNotes = j.differences(append(dueIn(doc), doc.Lacks.Clusters()...), doc.Lacks)
+			doc.RunNotes = j.differences(append(dueIn(doc), doc.Lacks.Clusters()...))
 		}
 		return doc, err
 	})
@@ -274,7 +274,7 @@ code is 1 if a cluster is offline or unhealthy, or its run would fail.`,
 			if err != nil {
 				return err
 			}
-			if len(doc.Lacks) == 0 {
+			if len(doc.Lacks) == 0 || len(doc.RunNotes) == 0 {
 				doc.RunCommand = j.runCommand(j.file, j.playbook).String()
 			}
 			j.adviseFixes(doc)

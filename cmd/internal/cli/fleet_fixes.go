@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"certbook/cmd/internal/fleet"
@@ -64,7 +63,7 @@ func (j *fleetJob) adviseRenewal(doc *fleetview.FleetDocument, set ...string) {
 
 // differences says how this command differs from the old ones of some clusters. For those that lack gates or hooks, it
 // only has the command with them.
-func (j *fleetJob) differences(clusters []string, lacks fleetview.Lacks) (lines []string) {
+func (j *fleetJob) differences(clusters []string) (lines []string) {
 	book, err := launch.ReadPlaybook(j.playbook)
 	if err != nil || !procedure.HasProcedure(book.BasedOn.Value) {
 		return nil
@@ -73,20 +72,17 @@ func (j *fleetJob) differences(clusters []string, lacks fleetview.Lacks) (lines 
 	if book.BasedOn.Value != j.playbook {
 		typed.Copy = j.playbook
 	}
-	lacking := lacks.Clusters()
 	for _, r := range j.Rollouts(book.BasedOn.Value, typed, clusters) {
 		old, oldLabel, todaysLabel := r.First, r.FirstLabel, r.SecondLabel
-		typedParts := procedure.Settings(typed).Lasting(book.BasedOn.Value).Parts()
-		isFirstTyped := slices.Equal(procedure.Settings(r.First).Lasting(book.BasedOn.Value).Parts(), typedParts)
+		isFirstTyped := r.BeginsWith(book.BasedOn.Value, typed)
 		if isFirstTyped {
 			old, oldLabel, todaysLabel = r.Second, r.SecondLabel, r.FirstLabel
 		}
-		getsStepsOfAnother := len(lacking) > 0 && !isFirstTyped && r.SecondLabel == ""
 		old.Set = append(old.Set, advice.LastingFor(book.BasedOn.Value, typed.Set, advice.ForWork, advice.Permission, advice.ForRun)...)
 		old.Copy = cmp.Or(old.Copy, book.BasedOn.Value)
 		switch command := j.rolloutWith(old, r.Limit); {
-		case slices.ContainsFunc(r.Clusters, func(name string) bool { return slices.Contains(lacking, name) }), getsStepsOfAnother:
-			lines = append(lines, display.Message("%s: %s", display.Message("to run with those steps"), command))
+		case r.WithSteps != "", !isFirstTyped && r.SecondLabel == "":
+			lines = append(lines, display.Message("%s: %s", cmp.Or(r.WithSteps, display.Message("to run with those steps")), command))
 		case r.SecondLabel != "":
 			note := display.Message("compared with the last run on %s, this one goes %s", display.Names(r.Clusters, 8), todaysLabel)
 			lines = append(lines, display.Message("note: %s", display.Message("%s: %s", display.Message("%s; to run %s", note, oldLabel), command)))

@@ -135,7 +135,7 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 		}
 	}
 	l.printLacking(rep)
-	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) && len(l.Lacks(rep.Result)) == 0 {
+	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) && len(l.Lacks(rep.Result)) < 2 { // A second warning says what to do instead.
 		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, next)
 	}
 	if detailed && (rep.HasStep(engine.StatusPlanned) || rep.Attention) {

@@ -58,7 +58,7 @@ func (a Adviser) compare(record procedure.Record) procedure.Comparison {
 func (a Adviser) MayLack() bool {
 	record, mayBeMoved := a.recall()
 	c := a.compare(record)
-	return mayBeMoved && procedure.HasProcedure(a.Origin.Invocation.BasedOn) || len(c.Lacking)+len(c.Lost) > 0
+	return mayBeMoved && procedure.HasProcedure(a.Origin.Invocation.BasedOn) || len(c.Lacking)+len(c.Lost)+len(c.Recent) > 0
 }
 
 // Lacks says how a run that would change hosts differs from the old command. If it lacks gates or hooks, the first
@@ -67,6 +67,10 @@ func (a Adviser) Lacks() (warnings, notes []string) {
 	record, _ := a.recall()
 	c, in := a.compare(record), a.Origin.Invocation
 	lacks := func(files []procedure.File) string {
+		if len(c.Recent) > 0 {
+			return display.Message("this run lacks gates or hooks that the cluster's recent runs had: %s; "+
+				"to always run them, list the file under overlays: in the inventory", procedure.Describe(slices.Concat(files, c.Recent)))
+		}
 		return display.Message("this run lacks gates or hooks that the cluster's last run had: %s; "+
 			"to always run them, list the file under overlays: in the inventory", procedure.Describe(files))
 	}
@@ -80,6 +84,8 @@ func (a Adviser) Lacks() (warnings, notes []string) {
 	case len(c.Lost) > 0 && isNewRun && record.BeginsRotation(in.Identity()): // A person has decided that, and no advice.
 		return []string{lacks(c.Lost), display.Message("no command does this work with all of those steps; " +
 			"to give them to every new run, move them to hook points in an overlay")}, nil
+	case len(c.Recent) > 0: // Their runs are not the old command, so none is offered.
+		warnings = []string{lacks(nil)}
 	}
 	if len(c.Lost) > 0 {
 		notes = append(notes, display.Message("this run goes without these steps of the cluster's last run: %s; "+
@@ -89,7 +95,7 @@ func (a Adviser) Lacks() (warnings, notes []string) {
 	}
 	if c.DiffersBesidesSteps() {
 		note := display.Message("compared with the cluster's last run, this one goes %s", c.TodaysLabel())
-		if len(warnings) == 0 {
+		if len(c.Lacking) == 0 {
 			note = a.withOldCommand(display.Message("%s; to run %s", note, c.OldLabel()), c)
 		}
 		notes = append(notes, note)

@@ -19,6 +19,9 @@ func (a Adviser) withProcedure(record procedure.Record, rep *engine.Report) proc
 	}
 	p := a.present()
 	p.Date, p.IsFinished, p.Waits = rep.Run.Started.UTC(), !a.leavesWork(rep), waitsForCA(rep)
+	if rep.Run.Plan && p.HasSteps() {
+		record.Unlogged = procedure.WithLatest(record.Unlogged, p)
+	}
 	known, isKnown := record.Of(p.Playbook)
 	switch {
 	case a.Origin.Repair.HasCommand() && (p.IsEmpty() || known.Copy != ""): // An emergency ends no procedure, and cannot run a copy.

@@ -152,7 +152,7 @@ func TestIdleTimerKeepsTheHooksOfAnotherInventory(t *testing.T) {
 	s.addToInventory("overlays: [smoke]")
 	record := s.adviser("renew").withProcedure(procedure.Record{}, changed())
 	s.addToInventory("overlays: [window]")
-	assert.Equal(t, record, s.adviser("renew").withProcedure(record, planned(ended(engine.OutcomeOK))))
+	assert.Equal(t, record.Procedures, s.adviser("renew").withProcedure(record, planned(ended(engine.OutcomeOK))).Procedures)
 }
 
 func TestProcedureIsOnlyFinishedIfNoWorkIsLeft(t *testing.T) {

@@ -19,7 +19,8 @@ func (c *Controller) choiceForNewCluster(others []fleet.Cluster, playbook string
 	lasting := procedure.Settings(typed).Lasting(playbook)
 	var withoutGates []advice.Choice
 	for _, other := range others {
-		choice, _ := c.choiceFor(other, playbook, typed)
+		ofOther, _ := c.rolloutFor(other, playbook, typed)
+		choice := ofOther.Choice
 		whole := procedure.Settings(choice.First)
 		steps, files := onlySteps(c.todayFor(other), playbook, whole, lasting.Parts())
 		steps = withTyped(steps, lasting)

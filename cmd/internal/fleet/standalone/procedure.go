@@ -65,26 +65,32 @@ type Rollout struct {
 
 	// Limit has the clusters if the commands must not reach the others, whose certificates an old command could change.
 	Limit []string
+
+	WithSteps string // It introduces the old command if the typed one lacks its gates or hooks, and is "" otherwise.
 }
 
 // Rollouts returns how a built-in playbook is rolled out to some clusters, with the settings that were typed for it.
 func (c *Controller) Rollouts(playbook string, typed advice.Settings, names []string) []Rollout {
-	var rollouts []Rollout
+	var rollouts, ofNew []Rollout
 	var known []fleet.Cluster
-	var unknown []string
 	for _, of := range c.Fleet.Clusters {
 		if !slices.Contains(names, of.Name) {
 			continue
 		}
-		if choice, isKnown := c.choiceFor(of, playbook, typed); isKnown {
-			rollouts = withClusters(rollouts, choice, of.Name)
-			known = append(known, of)
+		if r, isKnown := c.rolloutFor(of, playbook, typed); isKnown {
+			rollouts, known = merged(rollouts, r), append(known, of)
 		} else {
-			unknown = append(unknown, of.Name)
+			ofNew = append(ofNew, r)
 		}
 	}
-	if len(rollouts) == 0 || len(unknown) > 0 {
-		rollouts = withClusters(rollouts, c.choiceForNewCluster(known, playbook, typed), unknown...)
+	for _, r := range ofNew {
+		note := r.Note
+		r.Choice = c.choiceForNewCluster(known, playbook, typed)
+		r.Note = cmp.Or(note, r.Note)
+		rollouts = merged(rollouts, r)
+	}
+	if len(rollouts) == 0 {
+		return []Rollout{{Choice: advice.Choice{First: typed}}}
 	}
 	for i, r := range rollouts {
 		if len(rollouts) > 1 || !c.suitsOtherClusters(r, playbook, typed) {
@@ -94,51 +100,57 @@ func (c *Controller) Rollouts(playbook string, typed advice.Settings, names []st
 	return rollouts
 }
 
-// withClusters adds some clusters to the rollout that has their commands, or to a new one.
-func withClusters(rollouts []Rollout, choice advice.Choice, names ...string) []Rollout {
+// merged adds the cluster of a rollout to the one that has the same commands, or else appends it.
+func merged(rollouts []Rollout, more Rollout) []Rollout {
 	for i, r := range rollouts {
-		if haveSameCommands(r.Choice, choice) {
-			rollouts[i].Clusters = append(r.Clusters, names...)
+		if haveSameCommands(r.Choice, more.Choice) {
+			rollouts[i].Clusters = append(r.Clusters, more.Clusters...)
 			return rollouts
 		}
 	}
-	return append(rollouts, Rollout{Choice: choice, Clusters: names})
+	return append(rollouts, more)
+}
+
+// BeginsWith reports whether the first command has only the settings that were typed.
+func (r Rollout) BeginsWith(playbook string, typed advice.Settings) bool {
+	return slices.Equal(procedure.Settings(r.First).Lasting(playbook).Parts(), procedure.Settings(typed).Lasting(playbook).Parts())
 }
 
 // suitsOtherClusters reports whether a rollout only has what was typed, or what the rest of the fleet has had too.
 func (c *Controller) suitsOtherClusters(r Rollout, playbook string, typed advice.Settings) bool {
-	partsOf := func(s advice.Settings) []string { return procedure.Settings(s).Lasting(playbook).Parts() }
-	if r.SecondLabel == "" && slices.Equal(partsOf(r.First), partsOf(typed)) {
+	if r.SecondLabel == "" && r.BeginsWith(playbook, typed) {
 		return true
 	}
 	for _, other := range c.Fleet.Clusters {
 		if slices.Contains(r.Clusters, other.Name) {
 			continue
 		}
-		if choice, _ := c.choiceFor(other, playbook, typed); !haveSameCommands(r.Choice, choice) {
+		if ofOther, _ := c.rolloutFor(other, playbook, typed); !haveSameCommands(r.Choice, ofOther.Choice) {
 			return false
 		}
 	}
 	return true
 }
 
-// choiceFor returns the commands for one cluster. It is false if the cluster has no old command.
-func (c *Controller) choiceFor(of fleet.Cluster, playbook string, typed advice.Settings) (_ advice.Choice, isKnown bool) {
+// rolloutFor returns the commands for one cluster. It is false if the cluster has no old command.
+func (c *Controller) rolloutFor(of fleet.Cluster, playbook string, typed advice.Settings) (r Rollout, isKnown bool) {
 	today := c.todayFor(of)
 	runs, _ := history.Dir(c.Dir(of.Name)).Runs() // Rollouts report the logs that cannot be read.
 	seen := status.Failed(c.invocationFor(of), "", time.Now())
 	seen.SetLoader(today.Loader)
 	record, _ := status.In(c.Dir(of.Name)).Procedures(seen, runs)
-	if _, isKnown := record.Old(playbook); !isKnown {
-		return advice.Choice{}, false
+	_, isKnown = record.Old(playbook)
+	compared := record.Compare(playbook, today.WithFleet(playbook, procedure.Settings(typed)), today)
+	r = Rollout{Choice: compared.Choice(), Clusters: []string{of.Name}}
+	if len(compared.Lacking) > 0 {
+		r.WithSteps = compared.WithOldSteps()
 	}
-	choice := record.Choose(playbook, procedure.Settings(typed), today)
-	for _, settings := range []*advice.Settings{&choice.First, &choice.Second} {
+	for _, settings := range []*advice.Settings{&r.First, &r.Second} {
 		own := procedure.Settings(*settings).Without(of.Overlays...).Lasting(playbook)
 		own.Exchange = typed.Exchange // Each cluster has its own directories for an exchange.
 		*settings = advice.Settings(own)
 	}
-	return choice, true
+	return r, isKnown
 }
 
 // todayFor returns what holds for a command on one cluster, whatever is remembered.
