@@ -86,7 +86,6 @@ func newCluster(in *engine.Invocation, now time.Time) Cluster {
 	machine, _ := os.Hostname() // "" if unknown
 	c := Cluster{Given: in.Cluster, Inventory: in.Inventory, Root: in.Root, Machine: machine, Checked: now.UTC().Truncate(time.Second)}
 	c.memory.Choice, c.memory.Observations = in.HostChoice, map[string]observation{}
-	c.memory.Fleet = append([]string{}, in.SiteOverlays...) // It is only nil in the records of earlier releases.
 	return c
 }
 

@@ -44,6 +44,9 @@ func merge(known, seen Cluster, follows bool) Cluster {
 		c.memory.Site = known.memory.Site
 		c.memory.Settings = cmp.Or(seen.memory.Settings, known.memory.Settings)
 	}
+	if seen.memory.Fleet == nil { // Only a command of the fleet knows its overlays.
+		c.memory.Fleet = append([]string{}, known.overlaysOfFleet()...)
+	}
 	c.memory.Sources, c.memory.files = sources, union(known.memory.files, seen.memory.files...)
 	c.memory.Log = known.memory.With(seen.memory.Log)
 	c.mergeHosts(known, seen)

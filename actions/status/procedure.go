@@ -39,6 +39,9 @@ func (c *Cluster) Remember(record procedure.Record) {
 	c.memory.Site = record
 }
 
+// SetFleet records the overlays that a fleet names for the cluster today.
+func (c *Cluster) SetFleet(overlays []string) { c.memory.Fleet = append([]string{}, overlays...) }
+
 // withFleets returns a record with the newer procedures that the fleets of this run directory have for the inventory of a cluster.
 func (s Store) withFleets(record procedure.Record, c Cluster) procedure.Record {
 	fleetsDir := filepath.Join(filepath.Dir(string(s)), "fleets")

@@ -63,7 +63,7 @@ type commandLine struct {
 	Settings advice.Words      `json:"settings,omitempty"` // Releases up to 0.11.0 have stored the flags of a renewal here.
 	Without  string            `json:"without,omitempty"`  // The fixes of findings leave out these hosts.
 
-	Fleet []string `json:"fleet_overlays,omitzero"` // A fleet has given the last command these overlays.
+	Fleet []string `json:"fleet_overlays,omitzero"` // The last command of a fleet has named these overlays.
 
 	// Advised has the settings with which the last command has advised a renewal, under the name of that playbook.
 	Advised map[string]procedure.Settings `json:"advised,omitempty"`

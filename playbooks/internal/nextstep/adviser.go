@@ -185,6 +185,9 @@ func exists(file string) bool {
 func (a Adviser) Status(end Ending) status.Cluster {
 	found := a.found(end)
 	found.SetMembers(a.Members)
+	if a.IsOfFleet && a.Origin.Resumes+a.Origin.Undoes == "" { // Those two take the overlays from a log.
+		found.SetFleet(a.Origin.Invocation.SiteOverlays)
+	}
 	record, _ := a.recall()
 	isRun := a.Origin.Invocation.BasedOn != advice.CheckOnly && !end.IsCheck
 	if isRun {

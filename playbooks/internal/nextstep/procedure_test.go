@@ -161,6 +161,22 @@ func TestOnlyTodaysFileOfAFleetCounts(t *testing.T) {
 	assert.Equal(t, "smoke", s.short(record.Fleet...))
 }
 
+func TestOnlyAFleetChangesWhatIsStoredOfItsOverlays(t *testing.T) {
+	s := newSite(t)
+	conclude := func(isOfFleet bool, resumes string, overlays ...string) string {
+		a := s.adviser("check")
+		a.IsOfFleet, a.Origin.Resumes, a.Typed.SiteOverlays = isOfFleet, resumes, overlays
+		s.conclude(a, Ending{Report: ended(engine.OutcomeOK)})
+		record, _ := s.adviser("renew").recall()
+		return s.short(record.Fleet...)
+	}
+	assert.Equal(t, "window", conclude(true, "", s.path("window")))
+	assert.Equal(t, "window", conclude(false, ""))
+	assert.Equal(t, "window", conclude(false, "", s.path("smoke")), "a repair passes files on in this way")
+	assert.Equal(t, "window", conclude(true, "R", s.path("smoke")), "the log may be out of date")
+	assert.Empty(t, conclude(true, ""))
+}
+
 func TestCommandOfALogLosesItsTicket(t *testing.T) {
 	s := newSite(t)
 	s.conclude(s.adviser("renew"), Ending{Report: changed()})

@@ -8,7 +8,6 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
-	"certbook/internal/procedure"
 	"certbook/playbooks/launch"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -62,41 +61,15 @@ func adviseRunByHand(out fleet.Report, job *launch.Job, r *launch.Result) fleet.
 // A repair takes the settings of a renewal, so it gets only those overlays that fit one.
 func (c Cluster) repairAdvice(ctx context.Context) []string {
 	o := c.Options
-	o.Lint, o.Notices, o.SignKey = true, nil, ""
-	o.Overlays, o.SiteOverlays = slices.Concat(c.SiteOverlays, c.Overlays), nil
-	scope, fits := renewalScope(ctx, o)
-	if !fits {
-		overlays := o.Overlays
-		o.Overlays, o.Vars, o.Set = nil, nil, nil
-		scope, _ = renewalScope(ctx, o)
-		for _, overlay := range overlays {
-			more := o
-			more.Overlays = append(slices.Clip(o.Overlays), overlay)
-			if wider, fits := renewalScope(ctx, more); fits {
-				o, scope = more, wider
-			}
-		}
+	o.Lint, o.Notices, o.SignKey, o.AnyVariables = true, nil, "", true
+	scope := c.scope()
+	scope.Hosts = []string{"-i", o.Inventory} // Even if the documents cannot be read, the command must not mean this machine.
+	if job, err := launch.New(o).Load(ctx, advice.CheckOnly); err == nil {
+		scope = job.Scope()
 	}
 	repair := scope.Complete(advice.Advice{Verb: advice.VerbRepair})
 	if both := scope.Offer(repair.After(display.Message("to repair the cluster with one command"))); both != nil {
 		return sentences(both)
 	}
 	return []string{display.Message("to repair the cluster with one command: %s", repair.Command())}
-}
-
-// renewalScope returns the flags of a renewal with some options. If its documents do not compile, the scope has only
-// the inventory, so that the command never means this machine.
-func renewalScope(ctx context.Context, o launch.Options) (scope advice.Scope, compiles bool) {
-	job, err := launch.New(o).Load(ctx, advice.Renew)
-	if err != nil || !isValidRenewal(o) {
-		return advice.Scope{Hosts: []string{"-i", o.Inventory}, Cluster: o.Name, RunDir: o.RunDir}, false
-	}
-	return job.Scope(), true
-}
-
-// isValidRenewal asks the loader that advice uses, because that starts no plugin and decrypts nothing.
-func isValidRenewal(o launch.Options) bool {
-	today := procedure.Today{Loader: launch.Loader(&engine.Invocation{HostChoice: o.HostChoice, Inventory: o.Inventory, Root: o.Root})}
-	outline, err := today.Load(advice.Renew, procedure.Settings{Overlays: o.Overlays, Vars: o.Vars, Set: o.Set})
-	return err == nil && !outline.IsInvalid
 }
