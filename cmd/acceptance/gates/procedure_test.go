@@ -156,7 +156,7 @@ func TestPlanOfARolloutHasTheGatesForANewCluster(t *testing.T) {
 	r.says(3, "fleet run fleet.yaml ours.yaml --limit production -f gate.yaml --set validity=90d --yes")
 	plan := r.says(0, "fleet plan fleet.yaml ours.yaml")
 	require.Regexp(t, `to run with those steps: .* --limit production -f \S+gate.yaml --set validity=90d\n`, plan)
-	require.Regexp(t, `to run with those steps: .* --limit canary -f \S+gate.yaml\n`, plan)
+	require.Regexp(t, `to run with those steps, for canary taken from production: .* --limit canary -f \S+gate.yaml\n`, plan)
 }
 
 func TestTimerIsNotSuggestedWithAStepThatWasTurnedOff(t *testing.T) {

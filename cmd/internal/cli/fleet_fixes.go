@@ -20,10 +20,11 @@ func (j *fleetJob) adviseFixes(doc *fleetview.FleetDocument) {
 		for _, r := range j.Rollouts(fix[0], advice.Settings{}, clusters) {
 			first := j.fixCommand(fix, r.Clusters, r.First)
 			commands = append(commands, first)
+			if r.FirstLabel != "" {
+				doc.RunNotes = append(doc.RunNotes, display.Message("%s: %s", display.Message("to fix %s %s", display.Names(r.Clusters, 8), r.FirstLabel), first))
+			}
 			if r.SecondLabel != "" {
-				doc.RunNotes = append(doc.RunNotes,
-					display.Message("%s: %s", display.Message("to fix %s %s", display.Names(r.Clusters, 8), r.FirstLabel), first),
-					display.Message("%s: %s", display.Message("or %s", r.SecondLabel), j.fixCommand(fix, r.Clusters, r.Second)))
+				doc.RunNotes = append(doc.RunNotes, display.Message("%s: %s", display.Message("or %s", r.SecondLabel), j.fixCommand(fix, r.Clusters, r.Second)))
 			}
 		}
 		return strings.Join(commands, " && ")
@@ -74,15 +75,14 @@ func (j *fleetJob) differences(clusters []string) (lines []string) {
 	}
 	for _, r := range j.Rollouts(book.BasedOn.Value, typed, clusters) {
 		old, oldLabel, todaysLabel := r.First, r.FirstLabel, r.SecondLabel
-		isFirstTyped := r.BeginsWith(book.BasedOn.Value, typed)
-		if isFirstTyped {
+		if r.BeginsWith(book.BasedOn.Value, typed) {
 			old, oldLabel, todaysLabel = r.Second, r.SecondLabel, r.FirstLabel
 		}
 		old.Set = append(old.Set, advice.LastingFor(book.BasedOn.Value, typed.Set, advice.ForWork, advice.Permission, advice.ForRun)...)
 		old.Copy = cmp.Or(old.Copy, book.BasedOn.Value)
 		switch command := j.rolloutWith(old, r.Limit); {
-		case r.WithSteps != "", !isFirstTyped && r.SecondLabel == "":
-			lines = append(lines, display.Message("%s: %s", cmp.Or(r.WithSteps, display.Message("to run with those steps")), command))
+		case r.WithSteps != "":
+			lines = append(lines, display.Message("%s: %s", r.WithSteps, command))
 		case r.SecondLabel != "":
 			note := display.Message("compared with the last run on %s, this one goes %s", display.Names(r.Clusters, 8), todaysLabel)
 			lines = append(lines, display.Message("note: %s", display.Message("%s: %s", display.Message("%s; to run %s", note, oldLabel), command)))

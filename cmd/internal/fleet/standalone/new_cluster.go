@@ -12,33 +12,36 @@ import (
 	"certbook/schema/display"
 )
 
-// choiceForNewCluster returns the commands for a cluster without an old one. It gets the gates and hooks of the first
+// rolloutForNewCluster returns the commands for a cluster without an old one. It gets the gates and hooks of the first
 // other cluster that has any, but not that cluster's other settings, such as a short validity. If no cluster has any,
-// it gets the files of the first one that changes a step.
-func (c *Controller) choiceForNewCluster(others []fleet.Cluster, playbook string, typed advice.Settings) advice.Choice {
+// it gets the files of the first one that changes a step. The clusters of its own wave come first.
+func (c *Controller) rolloutForNewCluster(wave int, playbook string, typed advice.Settings) Rollout {
 	lasting := procedure.Settings(typed).Lasting(playbook)
-	var withoutGates []advice.Choice
-	for _, other := range others {
-		ofOther, _ := c.rolloutFor(other, playbook, typed)
-		choice := ofOther.Choice
-		whole := procedure.Settings(choice.First)
+	ownWave := slices.DeleteFunc(slices.Clone(c.listed), func(other fleet.Cluster) bool { return other.Wave != wave })
+	otherWaves := slices.DeleteFunc(slices.Clone(c.listed), func(other fleet.Cluster) bool { return other.Wave == wave })
+	withoutGates := Rollout{Choice: advice.Choice{First: typed}}
+	for _, other := range slices.Concat(ownWave, otherWaves) {
+		ofOther, isKnown := c.rolloutFor(other, playbook, typed)
+		if !isKnown || ofOther.BeginsWith(playbook, typed) {
+			continue
+		}
+		lent, whole := Rollout{Choice: ofOther.Choice, lender: other.Name}, procedure.Settings(ofOther.First)
 		steps, files := onlySteps(c.todayFor(other), playbook, whole, lasting.Parts())
 		steps = withTyped(steps, lasting)
 		if hasOnlyTyped := len(steps.Parts()) == len(lasting.Parts()); hasOnlyTyped {
 			continue
 		}
 		if !slices.Equal(steps.Parts(), whole.Parts()) {
-			choice = choiceOfSteps(steps, files, typed)
+			lent.Choice = choiceOfSteps(steps, files, typed)
 		}
 		if slices.ContainsFunc(files, addsSteps) {
-			return choice
+			return lent
 		}
-		withoutGates = append(withoutGates, choice)
+		if withoutGates.lender == "" {
+			withoutGates = lent
+		}
 	}
-	if len(withoutGates) > 0 {
-		return withoutGates[0]
-	}
-	return advice.Choice{First: typed}
+	return withoutGates
 }
 
 // withTyped returns some settings, followed by the typed ones that they lack. A typed variable replaces one of the same name.

@@ -13,6 +13,7 @@ import (
 	"certbook/internal/procedure"
 	"certbook/playbooks/launch"
 	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 // This file builds the commands that a fleet advises from the procedures of its clusters.
@@ -67,32 +68,39 @@ type Rollout struct {
 	Limit []string
 
 	WithSteps string // It introduces the old command if the typed one lacks its gates or hooks, and is "" otherwise.
+
+	lender    string   // The first command comes from this cluster.
+	borrowers []string // These of Clusters have no old command of their own.
 }
 
 // Rollouts returns how a built-in playbook is rolled out to some clusters, with the settings that were typed for it.
 func (c *Controller) Rollouts(playbook string, typed advice.Settings, names []string) []Rollout {
 	var rollouts, ofNew []Rollout
-	var known []fleet.Cluster
+	lent := map[int]Rollout{} // by wave
 	for _, of := range c.Fleet.Clusters {
 		if !slices.Contains(names, of.Name) {
 			continue
 		}
-		if r, isKnown := c.rolloutFor(of, playbook, typed); isKnown {
-			rollouts, known = merged(rollouts, r), append(known, of)
-		} else {
-			ofNew = append(ofNew, r)
+		own, isKnown := c.rolloutFor(of, playbook, typed)
+		if isKnown {
+			rollouts = merged(rollouts, own)
+			continue
 		}
+		if _, isFound := lent[of.Wave]; !isFound {
+			lent[of.Wave] = c.rolloutForNewCluster(of.Wave, playbook, typed)
+		}
+		r := lent[of.Wave]
+		r.Clusters, r.borrowers, r.Note = own.Clusters, []string{of.Name}, cmp.Or(own.Note, r.Note)
+		ofNew = append(ofNew, r)
 	}
 	for _, r := range ofNew {
-		note := r.Note
-		r.Choice = c.choiceForNewCluster(known, playbook, typed)
-		r.Note = cmp.Or(note, r.Note)
 		rollouts = merged(rollouts, r)
 	}
 	if len(rollouts) == 0 {
 		return []Rollout{{Choice: advice.Choice{First: typed}}}
 	}
 	for i, r := range rollouts {
+		rollouts[i] = r.labelled()
 		if len(rollouts) > 1 || !c.suitsOtherClusters(r, playbook, typed) {
 			rollouts[i].Limit = r.Clusters
 		}
@@ -105,10 +113,23 @@ func merged(rollouts []Rollout, more Rollout) []Rollout {
 	for i, r := range rollouts {
 		if haveSameCommands(r.Choice, more.Choice) {
 			rollouts[i].Clusters = append(r.Clusters, more.Clusters...)
+			rollouts[i].lender, rollouts[i].borrowers = cmp.Or(r.lender, more.lender), append(r.borrowers, more.borrowers...)
 			return rollouts
 		}
 	}
 	return append(rollouts, more)
+}
+
+// labelled returns the rollout with labels that say from which cluster the new ones have their command.
+func (r Rollout) labelled() Rollout {
+	if r.lender == "" {
+		return r
+	}
+	if r.WithSteps != "" || r.SecondLabel == "" {
+		r.WithSteps = display.Message("%s, for %s taken from %s", cmp.Or(r.WithSteps, display.Message("to run with those steps")), display.Names(r.borrowers, 8), r.lender)
+	}
+	r.FirstLabel = display.Message("%s, for %s taken from %s", cmp.Or(r.FirstLabel, display.Message("with these settings")), display.Names(r.borrowers, 8), r.lender)
+	return r
 }
 
 // BeginsWith reports whether the first command has only the settings that were typed.

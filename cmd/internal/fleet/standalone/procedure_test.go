@@ -32,6 +32,7 @@ func newTwoClusters(t *testing.T) twoClusters {
 		text := "version: 1\nhosts:\n  m1: {address: " + name + ".invalid}\ngroups:\n  masters: {hosts: [m1]}\n"
 		f.Fleet.Clusters = append(f.Fleet.Clusters, fleet.Cluster{Name: name, Inventory: f.write(name+".yaml", text)})
 	}
+	f.listed = f.Fleet.Clusters
 	return f
 }
 
@@ -175,7 +176,7 @@ func TestNewClusterGetsNoChangedStepWithoutAChoice(t *testing.T) {
 	east := rollouts[1]
 	assert.Equal(t, []string{"east"}, east.Clusters)
 	assert.Empty(t, east.First.Set)
-	assert.Equal(t, "with smoke.yaml, vip.yaml (changes restart)", east.FirstLabel)
+	assert.Equal(t, "with smoke.yaml, vip.yaml (changes restart), for east taken from west", east.FirstLabel)
 	assert.Equal(t, "without smoke.yaml, vip.yaml (changes restart)", east.SecondLabel)
 	assert.Empty(t, east.Second.Overlays)
 }
@@ -205,6 +206,7 @@ const restartsVIP = "{version: 1, steps: [{id: restart, with: {components: [etcd
 func TestNewClusterGetsTheStepsOfALaterCluster(t *testing.T) {
 	f := newTwoClusters(t)
 	f.Fleet.Clusters = append(f.Fleet.Clusters, fleet.Cluster{Name: "new", Inventory: f.Fleet.Clusters[0].Inventory})
+	f.listed = f.Fleet.Clusters
 	f.renewedWith(f.Fleet.Clusters[0], procedure.Settings{Overlays: []string{f.write("vip.yaml", restartsVIP)}, Set: []string{"validity=90d"}})
 	f.renewedWith(f.Fleet.Clusters[1], procedure.Settings{Overlays: []string{f.hook("smoke")}})
 	rollouts := f.Rollouts(advice.Renew, advice.Settings{}, []string{"east", "west", "new"})
@@ -225,4 +227,31 @@ func TestOldCommandDoesNotReachClustersThatHaveNotHadIt(t *testing.T) {
 	assert.Equal(t, []string{"west"}, limit(), "the other cluster had the plain command")
 	f.renewedWith(east, short)
 	assert.Empty(t, limit())
+}
+
+func TestNewClusterBorrowsFromItsOwnWaveAndNamesTheLender(t *testing.T) {
+	f := newTwoClusters(t)
+	staging, production := f.hook("staging"), f.hook("production")
+	f.Fleet.Clusters[1].Wave = 1
+	f.renewedWith(f.Fleet.Clusters[0], procedure.Settings{Overlays: []string{staging}})
+	f.renewedWith(f.Fleet.Clusters[1], procedure.Settings{Overlays: []string{production}, Set: []string{"validity=90d"}})
+	old := f.Fleet.Clusters
+	for _, c := range []struct {
+		wave         int
+		due          string
+		file, lender string
+	}{
+		{1, "east new", production, "west"},
+		{1, "new", production, "west"},
+		{0, "east new", staging, "east"},
+		{2, "west new", staging, "east"},
+	} {
+		f.listed = append(slices.Clip(old), fleet.Cluster{Name: "new", Inventory: old[0].Inventory, Wave: c.wave})
+		f.Fleet.Clusters = slices.DeleteFunc(slices.Clone(f.listed), func(of fleet.Cluster) bool { return !strings.Contains(c.due, of.Name) })
+		rollouts := f.Rollouts(advice.Renew, advice.Settings{}, strings.Fields(c.due))
+		last := rollouts[len(rollouts)-1]
+		require.Contains(t, last.Clusters, "new")
+		assert.Equal(t, []string{c.file}, procedure.Settings(last.First).Parts(), "%+v", c)
+		assert.Contains(t, last.FirstLabel, "for new taken from "+c.lender, "%+v", c)
+	}
 }
