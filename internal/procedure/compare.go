@@ -18,6 +18,8 @@ type Comparison struct {
 	Lost    []File // Its run had these, but no command for this playbook has them today.
 	Recent  []File // Neither command has these, but the last run that has changed hosts had them, or one since.
 
+	Overruled []string // The old command gives these variables other values than the inventory does.
+
 	date             time.Time
 	missing          []string // These files of the old command no longer exist, and something is lost with them.
 	ofToday, ofOld   []difference
@@ -58,6 +60,7 @@ func (c Comparison) Choice() advice.Choice {
 // Compare compares a command for a playbook with the old one. r must be [Record.SeenFrom] today's inventory.
 func (r Record) Compare(playbook string, present Settings, today Today) Comparison {
 	c := r.compareWithOld(playbook, present, today)
+	c.Overruled = today.Overruled(playbook, c.Old, c.Today)
 	for _, p := range r.Used {
 		if p.Date.Before(r.Changed) {
 			continue

@@ -95,10 +95,7 @@ func (c command) beyond(other command) (list []difference) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Variables)) {
 		variable := c.Variables[name]
-		source := variable.Source
-		if source == FromSet {
-			source = assignmentOf(name, c.Set)
-		}
+		source := c.sourceOf(name, variable)
 		same, exists := other.Variables[name]
 		isOnlyGivenHere := !exists && !variable.IsDefault && slices.Contains(own, source)
 		if isOnlyGivenHere || exists && same.Value != variable.Value {

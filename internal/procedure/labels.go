@@ -22,9 +22,17 @@ func (c Comparison) OldLabel() string {
 		label = display.Message("%s, but without %s", label, display.Names(c.missing, 0))
 	}
 	if len(c.Old.Redacted()) > 0 {
-		return display.Message("%s, with today's value in place of REDACTED", label)
+		label = display.Message("%s, with today's value in place of REDACTED", label)
 	}
-	return label
+	return Overruling(label, c.Overruled)
+}
+
+// Overruling adds to the label of a command the variables of the inventory that it overrules.
+func Overruling(label string, names []string) string {
+	if len(names) == 0 || label == "" {
+		return label
+	}
+	return display.Message("%s, overruling the inventory's %s", label, joined(names))
 }
 
 // WithOldSteps introduces the old command to a run that lacks its steps. It names the steps that it lacks itself.
@@ -34,9 +42,9 @@ func (c Comparison) WithOldSteps() string {
 		lacked = append(lacked, c.describe(c.Today, c.Old, c.ofToday)...)
 	}
 	if len(lacked) > 0 {
-		return display.Message("%s, but without %s", text, joined(lacked))
+		text = display.Message("%s, but without %s", text, joined(lacked))
 	}
-	return text
+	return Overruling(text, c.Overruled)
 }
 
 // TodaysLabel names every difference from the old command, as in "without site.yaml (your steps window) and validity".

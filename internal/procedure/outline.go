@@ -2,6 +2,7 @@ package procedure
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -62,6 +63,7 @@ type Variable struct {
 
 	IsDefault   bool // The value is that of the playbook, or of the overlay whose steps read it.
 	IsOfSite    bool // The site's steps read the variable, and no built-in playbook has it.
+	Overrules   bool // The inventory, or one of its overlays, gives some host another value.
 	MayBeTicket bool // A gate reads the variable, and not only as a time of a maintenance window.
 }
 
@@ -84,6 +86,30 @@ func (o Outline) requests(s Settings) (requests []string) {
 		}
 	}
 	return requests
+}
+
+// Overruled returns the variables to which some settings give another value than the inventory does. It leaves out the
+// files and assignments that were typed too.
+func (t Today) Overruled(playbook string, s, typed Settings) (names []string) {
+	own := without(s.Parts(), append(typed.Parts(), s.Redacted()...)...)
+	if len(own) == 0 {
+		return nil
+	}
+	outline, _ := t.Load(playbook, s.Lasting(playbook)) // A command that cannot be loaded overrules nothing.
+	for _, name := range slices.Sorted(maps.Keys(outline.Variables)) {
+		if variable := outline.Variables[name]; variable.Overrules && slices.Contains(own, s.sourceOf(name, variable)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// sourceOf returns the file or the assignment that gives a variable its value.
+func (s Settings) sourceOf(name string, variable Variable) string {
+	if variable.Source == FromSet {
+		return assignmentOf(name, s.Set)
+	}
+	return variable.Source
 }
 
 // step returns the step with an id, or the zero value.

@@ -203,6 +203,7 @@ func (l *Loaded) outlineVariable(name string) (variable procedure.Variable, isSe
 		}
 		value := assigned[len(assigned)-1]
 		values = append(values, plainValue(value))
+		variable.Overrules = variable.Overrules || len(assigned) > 1 && l.overrulesInventory(host, name, assigned)
 		if value == last { // Most hosts share their values.
 			continue
 		}
@@ -221,6 +222,17 @@ func (l *Loaded) outlineVariable(name string) (variable procedure.Variable, isSe
 	}
 	variable.Value = strings.Join(values, "\n")
 	return variable, last.Node != nil
+}
+
+// overrulesInventory reports whether the last assignment of a variable differs from the last one in the inventory and its overlays.
+func (l *Loaded) overrulesInventory(host, name string, assigned []schema.Value) bool {
+	for _, value := range slices.Backward(assigned) {
+		hasIt := func(overlay *schema.Overlay) bool { return overlay.Source == value.Source && l.isOfInventory(overlay) }
+		if !l.isDefault(name, value) && (value == l.Inventory.VarsOf(host)[name] || slices.ContainsFunc(l.written, hasIt)) {
+			return plainValue(value) != plainValue(assigned[len(assigned)-1])
+		}
+	}
+	return false
 }
 
 // isDefault reports whether a value is the playbook's, or one that an overlay gives to a variable of its own steps.

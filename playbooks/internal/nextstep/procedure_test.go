@@ -3,6 +3,7 @@ package nextstep
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -116,6 +117,27 @@ func TestLoadedDocumentsDecideTheChoice(t *testing.T) {
 		assert.Equal(t, c.first, s.shown(procedure.Settings(choice.First)), "%+v", c)
 		assert.Equal(t, c.outdated, s.short(choice.First.Outdated...), "%+v", c)
 		assert.Contains(t, []string{choice.FirstLabel, choice.SecondLabel}, c.label, "%+v", c)
+	}
+}
+
+func TestLabelSaysThatAnOldValueOverrulesTheInventory(t *testing.T) {
+	for _, c := range []struct{ old, inventory, overruled string }{
+		{"smoke team=dev", "", "team"}, // The inventory sets it for m2.
+		{"smoke team=ops", "", ""},
+		{"validity=5y", "vars: {validity: 90d}", "validity"},
+		{"window validity=90d", "overlays: [long]", "validity"},
+		{"window validity=5y", "vars: {validity: 1825d}", ""},
+		{"long", "vars: {validity: 90d}", ""}, // The inventory wins over an overlay.
+		{"validity=5y", "", ""},
+	} {
+		s := newSite(t)
+		s.conclude(s.adviser("renew "+c.old), Ending{Report: changed()})
+		s.addToInventory(c.inventory)
+		choice := s.adviser("check").Scope().Choice("renew")
+		warnings, notes := s.adviser("renew").Lacks()
+		for _, text := range []string{choice.FirstLabel + choice.SecondLabel, s.short(append(warnings, notes...)...)} {
+			assert.Equal(t, c.overruled != "", strings.Contains(text, "overruling the inventory's "+c.overruled), "%+v: %s", c, text)
+		}
 	}
 }
 

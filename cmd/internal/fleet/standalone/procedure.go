@@ -71,6 +71,7 @@ type Rollout struct {
 
 	lender    string   // The first command comes from this cluster.
 	borrowers []string // These of Clusters have no old command of their own.
+	overruled []string // The old command overrules these variables in the inventory of some cluster.
 }
 
 // Rollouts returns how a built-in playbook is rolled out to some clusters, with the settings that were typed for it.
@@ -91,6 +92,7 @@ func (c *Controller) Rollouts(playbook string, typed advice.Settings, names []st
 		}
 		r := lent[of.Wave]
 		r.Clusters, r.borrowers, r.Note = own.Clusters, []string{of.Name}, cmp.Or(own.Note, r.Note)
+		r.overruled = c.todayFor(of).Overruled(playbook, procedure.Settings(r.First), procedure.Settings(typed))
 		ofNew = append(ofNew, r)
 	}
 	for _, r := range ofNew {
@@ -100,7 +102,7 @@ func (c *Controller) Rollouts(playbook string, typed advice.Settings, names []st
 		return []Rollout{{Choice: advice.Choice{First: typed}}}
 	}
 	for i, r := range rollouts {
-		rollouts[i] = r.labelled()
+		rollouts[i] = r.labelled(playbook, typed)
 		if len(rollouts) > 1 || !c.suitsOtherClusters(r, playbook, typed) {
 			rollouts[i].Limit = r.Clusters
 		}
@@ -112,7 +114,7 @@ func (c *Controller) Rollouts(playbook string, typed advice.Settings, names []st
 func merged(rollouts []Rollout, more Rollout) []Rollout {
 	for i, r := range rollouts {
 		if haveSameCommands(r.Choice, more.Choice) {
-			rollouts[i].Clusters = append(r.Clusters, more.Clusters...)
+			rollouts[i].Clusters, rollouts[i].overruled = append(r.Clusters, more.Clusters...), append(r.overruled, more.overruled...)
 			rollouts[i].lender, rollouts[i].borrowers = cmp.Or(r.lender, more.lender), append(r.borrowers, more.borrowers...)
 			return rollouts
 		}
@@ -120,15 +122,21 @@ func merged(rollouts []Rollout, more Rollout) []Rollout {
 	return append(rollouts, more)
 }
 
-// labelled returns the rollout with labels that say from which cluster the new ones have their command.
-func (r Rollout) labelled() Rollout {
-	if r.lender == "" {
-		return r
+// labelled adds to the labels of the old command which cluster has lent it, and what it overrules.
+func (r Rollout) labelled(playbook string, typed advice.Settings) Rollout {
+	old := &r.FirstLabel
+	if r.BeginsWith(playbook, typed) {
+		old = &r.SecondLabel
 	}
-	if r.WithSteps != "" || r.SecondLabel == "" {
-		r.WithSteps = display.Message("%s, for %s taken from %s", cmp.Or(r.WithSteps, display.Message("to run with those steps")), display.Names(r.borrowers, 8), r.lender)
+	if r.lender != "" && r.SecondLabel == "" { // Nothing was compared, so the command has no label yet.
+		r.FirstLabel, r.WithSteps = display.Message("with these settings"), display.Message("to run with those steps")
 	}
-	r.FirstLabel = display.Message("%s, for %s taken from %s", cmp.Or(r.FirstLabel, display.Message("with these settings")), display.Names(r.borrowers, 8), r.lender)
+	for _, label := range []*string{old, &r.WithSteps} {
+		if r.lender != "" && *label != "" {
+			*label = display.Message("%s, for %s taken from %s", *label, display.Names(r.borrowers, 8), r.lender)
+		}
+		*label = procedure.Overruling(*label, slices.Compact(slices.Sorted(slices.Values(r.overruled))))
+	}
 	return r
 }
 
@@ -162,7 +170,9 @@ func (c *Controller) rolloutFor(of fleet.Cluster, playbook string, typed advice.
 	record, _ := status.In(c.Dir(of.Name)).Procedures(seen, runs)
 	_, isKnown = record.Old(playbook)
 	compared := record.Compare(playbook, today.WithFleet(playbook, procedure.Settings(typed)), today)
-	r = Rollout{Choice: compared.Choice(), Clusters: []string{of.Name}}
+	r.Clusters, r.overruled = []string{of.Name}, compared.Overruled
+	compared.Overruled = nil // The label is for all clusters of a rollout.
+	r.Choice = compared.Choice()
 	if len(compared.Lacking) > 0 {
 		r.WithSteps = compared.WithOldSteps()
 	}

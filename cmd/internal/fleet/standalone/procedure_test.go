@@ -255,3 +255,19 @@ func TestNewClusterBorrowsFromItsOwnWaveAndNamesTheLender(t *testing.T) {
 		assert.Contains(t, last.FirstLabel, "for new taken from "+c.lender, "%+v", c)
 	}
 }
+
+func TestLabelOfARolloutSaysWhatItOverrulesInAnyCluster(t *testing.T) {
+	f := newTwoClusters(t)
+	hook := f.write("hook.yaml", "{version: 1, vars: {url: none}, insert: [{at: after_host, steps: [{id: call, action: print, with: {message: '${vars.url}'}}]}]}")
+	old := procedure.Settings{Overlays: []string{hook}, Set: []string{"url=old"}}
+	label := func() string {
+		return f.Rollouts(advice.Renew, advice.Settings{}, []string{"east", "west"})[0].FirstLabel
+	}
+	f.renewedWith(f.Fleet.Clusters[0], old)
+	assert.NotContains(t, label(), "overruling")
+
+	f.write("west.yaml", "{version: 1, hosts: {m1: {address: west.invalid}}, groups: {masters: {hosts: [m1]}}, vars: {url: new}}")
+	assert.Equal(t, "as remembered, for west taken from east, overruling the inventory's url", label())
+	f.renewedWith(f.Fleet.Clusters[1], old)
+	assert.Equal(t, "as remembered, overruling the inventory's url", label())
+}
