@@ -10,6 +10,7 @@ import (
 	"certbook/engine/history"
 	"certbook/internal/procedure"
 	"certbook/schema/advice"
+	"certbook/schema/display"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -195,7 +196,7 @@ func TestNewerProcedureOfAFleetWins(t *testing.T) {
 
 		shown := site.status()
 		assert.Equal(t, isNewer, shown.memory.Advised == nil, "a rollout outdates the last advice: %s", name)
-		assert.False(t, shown.suitsTimer(), "a timer would bypass the waves of the fleet: %s", name)
+		assert.Contains(t, shown.timerAdvice(display.English), "it would bypass the waves", name)
 	}
 }
 

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"iter"
@@ -14,7 +15,6 @@ import (
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/engine/report"
-	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -175,18 +175,9 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 	for _, c := range list {
 		c.text(report.Style{Language: l, Scope: c.readerScope()}, w, now, width)
 	}
-	if len(list) > 0 && !timer && list[0].suitsTimer() {
+	if len(list) > 0 && !timer && !list[0].memory.isGone {
 		fmt.Fprintf(w, "\n%s\n", display.Wrap(list[0].timerAdvice(l), width, 0))
 	}
-}
-
-// suitsTimer reports whether a timer with the flags of the last renewal may be suggested. Its overlays may be the
-// reason of a failure, and a timer has no standard input.
-func (c Cluster) suitsTimer() bool {
-	if len(c.memory.Site.Fleet) > 0 {
-		return false // A timer of its own would bypass the waves of its fleet.
-	}
-	return c.Outcome == engine.OutcomeOK && len(c.Unfinished) == 0 && c.Inventory != "-" && !c.memory.isGone
 }
 
 func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
@@ -311,16 +302,8 @@ func (c Cluster) clusterWarnings() (warnings []string) {
 	return slices.Compact(slices.Sorted(slices.Values(warnings)))
 }
 
-// timerAdvice says how to install a timer that runs the first command for a renewal.
+// timerAdvice says how to install a timer that runs the first command for a renewal, or why none is suggested.
 func (c Cluster) timerAdvice(l display.Language) string {
-	settings := c.choiceFor(advice.Renew).First
-	if len(settings.Outdated) > 0 {
-		return l.Text(display.Message("This machine has no timer that renews certificates. Before you install one, check these settings "+
-			"of the last run: %s. If every renewal needs one, list it under overlays: or vars: in the inventory.", display.Names(settings.Outdated, 0)))
-	}
-	if outline, err := c.today().Load(advice.Renew, procedure.Settings(settings)); err == nil && outline.AlwaysRenews() {
-		return l.Text(display.Message("This machine has no timer that renews certificates. None is suggested, because it would renew " +
-			"every night. In the inventory, set force to false, and renew_before to less than the validity."))
-	}
-	return c.readerScope().Text(l, display.Message(NoTimer))
+	needsAttention := c.Outcome != engine.OutcomeOK || len(c.Unfinished) > 0
+	return c.readerScope().Text(l, cmp.Or(c.today().WhyNoTimer(advice.Renew, c.scope(), needsAttention), display.Message(NoTimer)))
 }

@@ -56,7 +56,7 @@ var Table = map[string]Row{
 	"ansible-config": {Lasts: ForCluster, TakenBy: onHosts, IsPath: unlessNone},
 	"cluster":        {Lasts: ForCluster, TakenBy: "run,repair,install-timer,"},
 
-	"ask-sudo-pass":      {Lasts: Always, TakenBy: onHosts + onRun, IsSwitch: true},
+	"ask-sudo-pass":      {Lasts: Always, TakenBy: withPlaybook + onRun + "kubeconfig,ping,locks,", IsSwitch: true},
 	"sudo-password-file": {Lasts: Always, TakenBy: withLogin, IsPath: anyValue},
 	"age-identity":       {Lasts: Always, TakenBy: withLogin, IsPath: anyValue},
 	"ssh-config":         {Lasts: Always, TakenBy: withLogin, IsPath: unlessNone},

@@ -21,6 +21,8 @@ type Outline struct {
 	IsInvalid       bool // The documents do not compile, so a run would be refused.
 	KnowsConditions bool // Otherwise only a disabled step is marked as off.
 
+	HasForcingStep bool // The arguments of a step make it renew in every run.
+
 	// These are the values of force, renew_before, validity and names, and the files in other_certificates.
 	Forces                   bool
 	RenewBefore, Validity    time.Duration
@@ -48,6 +50,8 @@ type Step struct {
 	IsOff    bool     `json:"off,omitempty"`      // It is disabled, or its condition is false on every host.
 	Switches []string `json:"switches,omitempty"` // Its condition reads these variables of --set and --vars.
 
+	SkipsRestartOrProof bool `json:"-"` // The step is there to restart or to verify, and does not.
+
 	IsDisabled bool   `json:"-"`
 	File       string `json:"-"` // This file of the site adds the step. It is "" for a step of Certbook.
 	Definition string `json:"-"` // It is the same for two steps that are written with the same meaning.
@@ -72,7 +76,12 @@ const kubeadmValidity = 365 * 24 * time.Hour
 
 // AlwaysRenews reports whether each run would renew, even the day after the last.
 func (o Outline) AlwaysRenews() bool {
-	return o.Forces || o.RenewBefore >= cmp.Or(o.Validity, kubeadmValidity)
+	return o.Forces || o.HasForcingStep || IsAlwaysDue(o.RenewBefore, o.Validity)
+}
+
+// IsAlwaysDue reports whether a new certificate is due at once. A validity of 0 is that of kubeadm.
+func IsAlwaysDue(before, validity time.Duration) bool {
+	return before >= cmp.Or(validity, kubeadmValidity)
 }
 
 // requests returns an assignment for each variable with which a command asks for a change that is not due. It leaves

@@ -6,7 +6,6 @@ import (
 
 	"certbook/engine"
 	"certbook/internal/command"
-	"certbook/internal/procedure"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema"
 	"certbook/schema/advice"
@@ -119,19 +118,11 @@ func (j *Job) RepeatFlags() []string {
 	return scope.Complete(advice.Run(j.origin.Invocation.Identity())).Flags.List()
 }
 
-// SuitsTimer reports whether a timer may repeat the flags of the job. It may not if it would renew every night, or if a
-// gate reads a variable of --set, such as a ticket, which would pass or hold back every later run.
-func (j *Job) SuitsTimer() bool {
-	in := j.origin.Invocation
-	repeated := procedure.Settings(j.adviser().TypedScope().SettingsFor(advice.Run(in.Identity())))
-	outline, err := j.adviser().Load(in.Identity(), repeated)
-	for _, assignment := range repeated.Set {
-		if outline.Variables[procedure.NameIn(assignment)].MayBeTicket {
-			return false
-		}
-	}
-	return err == nil && !outline.AlwaysRenews()
-}
+// SuitsTimer reports whether a timer may repeat the flags of the job.
+func (j *Job) SuitsTimer() bool { return j.WhyNoTimer(&Result{}) == "" }
+
+// WhyNoTimer says why no timer with [Job.RepeatFlags] is suggested after a run, and what to do. It is "" if one is.
+func (j *Job) WhyNoTimer(r *Result) string { return j.adviser().WhyNoTimer(len(r.Unfinished) > 0) }
 
 // Diagnose adds to the result of a check what this machine knows: the user's own kubeconfig, and the operation that
 // it has left unfinished on the cluster. The commands of the report's route get the flags of this job.

@@ -3,6 +3,8 @@ package launch
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -33,15 +35,56 @@ func TestTimerRepeatsNoTicketAndDoesNotRenewEveryNight(t *testing.T) {
 		overlay, set string
 		want         bool
 	}{
-		"a gate without a ticket":   {ticketGate, "restart=none", true},
+		"a gate without a ticket":   {ticketGate, "keep_backups=3", true},
 		"a ticket":                  {ticketGate, "change=7", false},
 		"force for this run":        {ticketGate, "force=true", true},
-		"force in a file":           {"vars: {force: true}", "restart=none", false},
+		"force in a file":           {"vars: {force: true}", "keep_backups=3", false},
 		"a threshold beyond a year": {ticketGate, "renew_before=400d", false},
 	} {
 		o := siteFiles(t, "", c.overlay)
 		o.Set = []string{c.set}
 		assert.Equal(t, c.want, loadOffline(t, o, "renew").SuitsTimer(), name)
+	}
+}
+
+func TestWhyNoTimerIsSuggested(t *testing.T) {
+	ownPlaybook := func(step string) string {
+		file := filepath.Join(t.TempDir(), "mine.yaml")
+		text := "{version: 1, name: mine, vars: {always: true}, plays: [{name: a, hosts: masters, steps: [" +
+			"{id: expiry, action: check-expiry}, {id: renew, action: renew-certs, " + step + "}]}]}"
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		return file
+	}
+	const nightly, plain = "renew every night", "vars: {}"
+	const forcingHook = "insert: [{at: after_host, steps: [{id: ours, action: renew-certs, with: {force: true}}]}]"
+	for _, c := range []struct{ playbook, inventory, overlay, flag, want string }{
+		{"renew", "", plain, "keep_backups=3", ""},
+		{"renew", "", plain, "include_workers=true", ""},
+		{"renew", "", forcingHook, "", ""},
+		{"renew", "", plain, "-K", "--sudo-password-file"},
+		{"renew", "", plain, "db_password=hunter2", "db_password=REDACTED"},
+		{"renew", "", plain, "restart=none", "turn off the steps"},
+		{"renew", "", plain, "verify_served=false", "turn off the steps verify"},
+		{"renew", "", "vars: {restart: none}", "", "turn off the steps"},
+		{"renew", "", "steps: [{id: restart, off: today}]", "", "turn off the steps restart;"},
+		{"renew", "", "steps: [{id: restart, with: {method: none}}]", "", "turn off the steps restart;"},
+		{"renew", "vars: {restart: none}", plain, "", ""},
+		{"renew", "vars: {keep_backups: 5}", plain, "keep_backups=3", "overrule the inventory's keep_backups"},
+		{"renew", "vars: {keep_backups: 3}", plain, "keep_backups=3", ""},
+		{ownPlaybook("with: {force: true}"), "", plain, "", nightly},
+		{ownPlaybook("with: {force: '${vars.always}'}"), "", plain, "", nightly},
+		{ownPlaybook("with: {force: '${vars.always}'}"), "", plain, "always=false", ""},
+		{ownPlaybook("with: {before: 400d}"), "", plain, "", nightly},
+		{ownPlaybook("with: {before: 400d, validity: 1825d}"), "", plain, "", ""},
+		{ownPlaybook("when: steps.expiry.due > 0, with: {force: true}"), "", plain, "", ""},
+	} {
+		o := siteFiles(t, c.inventory, c.overlay)
+		if o.Set = strings.Fields(c.flag); c.flag == "-K" {
+			o.Set, o.SudoFlags = nil, o.Set
+		}
+		why := loadOffline(t, o, c.playbook).WhyNoTimer(&Result{})
+		assert.Contains(t, why, c.want, "%+v", c)
+		assert.Equal(t, c.want == "", why == "", "%+v: %s", c, why)
 	}
 }
 

@@ -228,28 +228,23 @@ func (l job) finish(ctx context.Context, rep result) error {
 	return errors.Join(printErr, rep.LogErr, copyErr)
 }
 
-// timerHint tells somebody at a terminal who has renewed certificates how to have that done by a
-// timer, unless this machine has one.
+// timerHint tells somebody at a terminal who has renewed certificates how to have that done by a timer, or why none is
+// suggested, unless this machine has one.
 func (l job) timerHint(rep result) string {
 	in, style := rep.Origin.Invocation, l.prompts.std.style(l.prompts.std.err, false)
-	suitsTimer := in.Inventory != "-" && rep.Origin.Undoes == "" && rep.Outcome.OK() // A timer has no standard input.
 	isAtTerminal := !l.forTimer && style.Width > 0
-	if !isAtTerminal || !suitsTimer || !l.SuitsTimer() {
+	isRenewal := rep.Origin.Undoes == "" && (in.BasedOn == "" || in.BasedOn == playbookName(nil)) // A recovery is not.
+	if !isAtTerminal || !isRenewal || !rep.Outcome.OK() || status.Of(rep.Report, in, time.Now()).Run.Renewed == 0 || timer.Installed(timer.Dir) {
 		return ""
 	}
-	hasRenewed := status.Of(rep.Report, in, time.Now()).Run.Renewed > 0
-	if !hasRenewed || timer.Installed(timer.Dir) {
-		return ""
+	if why := l.WhyNoTimer(rep.Result); why != "" {
+		return display.Wrap(display.Line(style.Text(why)), style.Width, 0)
 	}
-	argv := []string{"install-timer"}
-	switch {
-	case in.BasedOn != "" && in.BasedOn != playbookName(nil): // such as recover, which is not for timers
-		return ""
-	case strings.ContainsAny(in.Playbook, "/."): // a file
-		argv = append(argv, in.Playbook)
+	install := command.New("install-timer").ForUser()
+	if strings.ContainsAny(in.Playbook, "/.") { // It is a file.
+		install = install.Add(in.Playbook)
 	}
-	argv = append(argv, l.RepeatFlags()...)
-	return display.Labeled(style.Say("to renew automatically from now on:"), command.New(argv...).ForUser().String(), style.Width)
+	return display.Labeled(style.Say("to renew automatically from now on:"), install.Add(l.RepeatFlags()...).String(), style.Width)
 }
 
 // printReport prints the report of a run. The JSON form includes what to do next.

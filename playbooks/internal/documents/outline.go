@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"certbook/actions"
 	"certbook/engine"
@@ -32,7 +33,44 @@ func (l *Loaded) Outline() (procedure.Outline, error) {
 	outline.Steps = l.outlineSteps(book, outline.Files, plan)
 	outline.Variables = l.outlineVariables(book)
 	l.addRenewal(&outline)
+	for i, step := range book.Steps() { // The outline begins with these. A step at a hook point only runs with a change.
+		outline.HasForcingStep = outline.HasForcingStep || !outline.Steps[i].IsOff && l.alwaysRenews(step)
+	}
 	return outline, nil
+}
+
+// alwaysRenews reports whether a step renews what is not due, whatever the steps before it have found.
+func (l *Loaded) alwaysRenews(step schema.Step) bool {
+	if strings.HasPrefix(step.Action.Value, "restart-") || len(reads.Of(step, reads.When).FieldsOf("steps")) > 0 {
+		return false
+	}
+	before, validity := longest(l.argument(step, "before")), longest(l.argument(step, "validity"))
+	return slices.Contains(l.argument(step, "force"), "true") || procedure.IsAlwaysDue(before, validity)
+}
+
+// argument returns the values of an argument on the hosts. Of expressions, it only follows the name of a variable.
+func (l *Loaded) argument(step schema.Step, name string) (values []string) {
+	written := plainValue(step.With[name])
+	if variable, isVariable := strings.CutPrefix(strings.ReplaceAll(written, " ", ""), "${vars."); isVariable {
+		return l.valuesOf(strings.TrimSuffix(variable, "}"))
+	}
+	return []string{written}
+}
+
+// valuesOf returns the values of a variable on the hosts.
+func (l *Loaded) valuesOf(name string) (values []string) {
+	for _, value := range l.compiler().Values(name) {
+		values = append(values, fmt.Sprint(value))
+	}
+	return values
+}
+
+func longest(durations []string) (longest time.Duration) {
+	for _, text := range durations {
+		duration, _ := schema.ParseDuration(text) // A run reports a mistake.
+		longest = max(longest, duration.Std())
+	}
+	return longest
 }
 
 // WithoutPlugins returns the documents in a form that compiles without starting a plugin, and whether they have used any.
@@ -92,6 +130,9 @@ func (l *Loaded) outlineSteps(book *schema.Playbook, files []procedure.File, pla
 			step.File, step.Definition = fileOf[step.ID], hookPoint+" "+definitionOf(written[i])
 			step.IsDisabled = written[i].Off != "" || written[i].When != nil && strings.EqualFold(written[i].When.Value, "false")
 			step.IsOff = step.IsOff || step.IsDisabled
+			if strings.HasPrefix(step.Action, "restart-") || strings.HasPrefix(step.Action, "verify-") {
+				step.SkipsRestartOrProof = step.IsOff || slices.Contains(l.argument(written[i], "method"), "none") || slices.Contains(l.argument(written[i], "enabled"), "false")
+			}
 			steps = append(steps, step)
 		}
 	}
@@ -249,14 +290,7 @@ func (l *Loaded) isDefault(name string, value schema.Value) bool {
 
 // addRenewal adds the values that decide which certificates a run renews. The longest time on any host counts.
 func (l *Loaded) addRenewal(outline *procedure.Outline) {
-	longest := func(name string) (longest schema.Duration) {
-		for _, value := range l.compiler().Values(name) {
-			duration, _ := schema.ParseDuration(fmt.Sprint(value)) // A run reports a mistake.
-			longest = max(longest, duration)
-		}
-		return longest
-	}
-	outline.RenewBefore, outline.Validity = longest("renew_before").Std(), longest("validity").Std()
+	outline.RenewBefore, outline.Validity = longest(l.valuesOf("renew_before")), longest(l.valuesOf("validity"))
 	for _, value := range l.compiler().Values("names") {
 		names, _ := value.([]any)
 		outline.Names = nil
