@@ -21,6 +21,9 @@ func (l *Loaded) OverriddenVariables() (warnings []string) {
 			maps.Copy(given, play.Vars)
 		}
 	}
+	for name := range lastWins(l.varsFiles...) { // Such a file wins in every playbook that reads the variable.
+		delete(given, name)
+	}
 	if len(given) == 0 {
 		return nil
 	}
