@@ -33,6 +33,7 @@ const (
 	withPlaybook = "run,plan,check,repair,prune,"
 	onHosts      = withPlaybook + "kubeconfig,ping,locks,install-timer,"
 	onRun        = "resume,rollback,"
+	withLog      = onRun + "run,repair,prune,install-timer,"
 	rollouts     = "fleet run,fleet rollback,"
 	onFleet      = rollouts + "fleet plan,"
 	onLogs       = "status,runs,report,audit show,audit verify,fleet status,fleet report,"
@@ -61,8 +62,8 @@ var Table = map[string]Row{
 	"age-identity":       {Lasts: Always, TakenBy: withLogin, IsPath: anyValue},
 	"ssh-config":         {Lasts: Always, TakenBy: withLogin, IsPath: unlessNone},
 	"run-dir":            {Lasts: Always, TakenBy: withSettings + onLogs + "kubeconfig,resume,fleet check,", IsPath: anyValue},
-	"sign-key":           {Lasts: Always, TakenBy: rollouts + "fleet task,", IsPath: anyValue},
-	"copy-checkpoint":    aSwitch,
+	"sign-key":           {Lasts: Always, TakenBy: withLog + rollouts + "fleet task,", IsPath: anyValue},
+	"copy-checkpoint":    {Lasts: Always, TakenBy: withLog, IsSwitch: true},
 
 	"overlay":  {Lasts: ForPlaybook, TakenBy: withSettings + "fleet task,", IsPath: anyValue},
 	"vars":     {Lasts: ForPlaybook, TakenBy: withSettings + "fleet task,", IsPath: anyValue},

@@ -88,15 +88,19 @@ func (l Line) For(verb string, least Lifetime) Line {
 	})
 }
 
-// Repeating appends the flags that the command takes over from an earlier one, unless it has a value of its own.
+// Repeating appends the flags that the command lacks, and takes over from an earlier one.
 func (l Line) Repeating(earlier Line, least Lifetime) Line {
 	words := l.Words()
 	verb := words[0]
 	if len(words) > 1 && (verb == "fleet" || verb == "audit") {
 		verb += " " + words[1]
 	}
-	isReplaced := func(a arg) bool { return a.flag != "set" && len(l.Values(a.flag)) > 0 }
-	return l.Add(earlier.For(verb, least).dropping(isReplaced).Words()...)
+	return l.Filled(earlier.For(verb, least))
+}
+
+// Filled appends the flags of another line, unless this one has a value of its own. --set adds up.
+func (l Line) Filled(other Line) Line {
+	return l.Add(other.dropping(func(a arg) bool { return a.flag != "set" && l.Values(a.flag) != nil }).Words()...)
 }
 
 // Absolute makes the flags work in any directory. If the current one is unknown, a path stays as it is.

@@ -74,14 +74,15 @@ func membersAfter(in *engine.Invocation, inventory *schema.Inventory) []string {
 	return slices.Concat(masters, workers)
 }
 
-// AccessFlags returns the flags that a command needs to reach the hosts.
+// AccessFlags returns the flags that a command needs to reach the hosts, followed by the rest of TypedFlags.
 func (o *Options) AccessFlags() []string {
-	return command.New(o.SudoFlags...).With("--age-identity", o.Identities...).With("--ssh-config", o.SSHConfig).Words()
+	flags := command.New(o.SudoFlags...).With("--age-identity", o.Identities...).With("--ssh-config", o.SSHConfig)
+	return flags.Filled(command.New(o.TypedFlags...)).Words()
 }
 
 // flagsToContinue returns the flags of the command that resumes this run, or that repeats it if it is a rollback.
 func (j *Job) flagsToContinue() string {
-	return j.earlier.rollbackFlags.Tail() + RunDirFlag(j.cluster.opt.RunDir)
+	return j.earlier.rollbackFlags.Add(j.cluster.opt.AccessFlags()...).Tail() + RunDirFlag(j.cluster.opt.RunDir)
 }
 
 // ending returns what the adviser needs to know about a result.

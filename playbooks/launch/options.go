@@ -87,6 +87,9 @@ type Connection struct {
 	// SudoPassword returns the password for all hosts. If it is nil, the inventory's secrets have it.
 	SudoPassword func(ctx context.Context) (string, error)
 	SudoFlags    []string // give an advised command that password
+
+	// TypedFlags are those of the command line that every later command needs too, such as --sign-key.
+	TypedFlags []string
 }
 
 // Prompter asks a person. Its methods are called concurrently. If the person breaks off, their

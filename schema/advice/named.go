@@ -33,7 +33,7 @@ func (s Scope) withFlags(arguments string) string {
 	a, rest := Advice{Verb: Verb(words[0])}, words[1:]
 	switch words[0] {
 	case "fleet":
-		words, s = append(words, s.Fleet), Scope{RunDir: s.RunDir}
+		words = append(words, s.Fleet)
 	case "run", "plan", "install-timer":
 		a = Run(Renew)
 		if len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {

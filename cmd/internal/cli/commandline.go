@@ -9,7 +9,6 @@ import (
 
 	"certbook/internal/command"
 	"certbook/internal/procedure"
-	"certbook/playbooks/launch"
 	"certbook/schema/advice"
 )
 
@@ -53,7 +52,7 @@ func typedValues(f *pflag.Flag) []string {
 
 // sameWork returns a command that goes on with the work of the flags that were given.
 func sameWork(given *pflag.FlagSet, args ...string) command.Line {
-	return command.New(args...).Repeating(typedFlags(given, true).Without("cluster"), command.ForWork).ForUser()
+	return command.New(args...).Repeating(typedFlags(given, true), command.ForWork).ForUser()
 }
 
 // advisedCommands builds the commands that a check advises: today's, and the old one of its cluster.
@@ -137,7 +136,7 @@ func flagsOf(settings advice.Settings) []string {
 	return advice.Advice{}.WithSettings(settings).Flags.List()
 }
 
-// inRunDir returns a command that finds the runs of a directory.
-func inRunDir(dir string, args ...string) command.Line {
-	return command.New(args...).Add(command.Split(launch.RunDirFlag(dir))...).ForUser()
+// onThisMachine returns a command with the login and the run directory that were typed.
+func (std streams) onThisMachine(args ...string) command.Line {
+	return command.New(args...).Repeating(command.New(std.scope.Access...).With("--run-dir", std.scope.RunDir), command.Always).ForUser()
 }

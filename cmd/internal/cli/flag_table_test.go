@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +17,20 @@ func visitFlags(cmd *cobra.Command, visit func(*cobra.Command, *pflag.Flag)) {
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) { visit(cmd, flag) })
 	for _, below := range cmd.Commands() {
 		visitFlags(below, visit)
+	}
+}
+
+// A command that changes hosts must not lose what says how they are reached, or how its log is kept.
+func TestChangingCommandsTakeOverAllThatAlwaysLasts(t *testing.T) {
+	root := rootCommand(streams{})
+	for _, verb := range []string{"run", "repair", "resume", "rollback", "prune", "install-timer", "fleet run", "fleet rollback"} {
+		cmd, _, _ := root.Find(strings.Fields(verb))
+		cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+			cannotAsk := flag.Name == "ask-sudo-pass" && (verb == "install-timer" || strings.HasPrefix(verb, "fleet"))
+			if row := command.Table[flag.Name]; row.Lasts == command.Always {
+				assert.Equal(t, !cannotAsk, slices.Contains(strings.Split(row.TakenBy, ","), verb), "%s --%s", verb, flag.Name)
+			}
+		})
 	}
 }
 

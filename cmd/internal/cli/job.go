@@ -34,6 +34,9 @@ func newJob(std streams, docs documents, opt options) job {
 	if opt.exchange == launch.DefaultExchange {
 		opt.exchange = "" // a run that is repeated keeps its own
 	}
+	if std.scope != nil {
+		opt.conn.TypedFlags = std.scope.Access
+	}
 	return job{options: opt, prompts: prompts, settings: launch.Options{
 		Documents: docs.Documents, Connection: opt.conn.settings(prompts), RunDir: opt.runDir, Exchange: opt.exchange, Version: version(),
 		Name: opt.cluster, Yes: opt.yes, BreakLock: opt.breakLock, Queries: opt.queries, Terse: opt.forTimer,

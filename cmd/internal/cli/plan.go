@@ -129,7 +129,7 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 		next = next.WithoutSet(func(assignment string) bool { return strings.Contains(assignment, at) })
 	}
 	if opt.out != "" {
-		next = inRunDir(opt.runDir, "run", opt.out)
+		next = std.onThisMachine("run", opt.out)
 		if err := l.savePlan(rep, next); err != nil {
 			return err
 		}

@@ -51,7 +51,7 @@ playbook, use 'certbook playbooks rollback'.`,
 		Args: arguments(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return chooseRun(opt)
+				return chooseRun(std, opt)
 			}
 			return rollback(cmd.Context(), std, docs, opt, args[0], force, done)
 		},
@@ -71,7 +71,7 @@ playbook, use 'certbook playbooks rollback'.`,
 }
 
 // chooseRun returns the error for a rollback without a run, which names the newest candidate.
-func chooseRun(opt options) error {
+func chooseRun(std streams, opt options) error {
 	run, err := history.Dir(opt.runDir).LastChange()
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func chooseRun(opt options) error {
 		return usageError{display.Errorf(
 			"which run? %s has none whose changes are still in place; use --run-dir for other runs", opt.runDir)}
 	}
-	last := inRunDir(opt.runDir, "rollback", run.ID)
+	last := std.onThisMachine("rollback", run.ID)
 	return usageError{withNext(display.Errorf("which run? 'certbook runs' lists them"), display.Message("to roll back the last one: %s", last))}
 }
 

@@ -50,14 +50,14 @@ func showStatus(std streams, runDir, output string) error {
 			return err
 		}
 	} else if style := std.style(std.out, false); len(list) == 0 {
-		record := inRunDir(runDir, "check").String()
+		record := std.onThisMachine("check").String()
 		fmt.Fprintln(std.out, style.Say("No cluster is known here yet. To check one and record it: %s", record))
 		fmt.Fprintln(std.out, style.Say("That checks this machine. To name the masters, add -i m1,m2,m3 or -i FILE."))
 	} else {
 		status.TextIn(style.Language, std.out, list, now, timer.Installed(timer.Dir), style.Width)
 	}
 	if names := fleet.Names(runDir); names != nil {
-		show := inRunDir(runDir, "fleet", "status", "FILE").String()
+		show := std.onThisMachine("fleet", "status", "FILE").String()
 		fmt.Fprintln(std.err, std.style(std.err, false).Say("Fleets are not shown here (%s): %s", display.Line(display.Names(names, 5)), show))
 	}
 	errs = append(errs, unread...)

@@ -19,6 +19,7 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/command"
 	"certbook/internal/procedure"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema/advice"
@@ -104,6 +105,7 @@ func remembering[T any](find func(playbook string) T) func(string) T {
 
 // Repair returns the command of a repair with the flags of the run. It works in any directory, since it is read later.
 func (a Adviser) Repair() advice.Advice {
+	a.Access = command.New(a.Access...).Absolute().Words()
 	scope := a.typedScope(*a.Origin.Invocation)
 	scope.Without = a.Typed.Limit // The same hosts are repaired, however they were chosen.
 	if scope.RunDir != "" {
@@ -183,6 +185,7 @@ func exists(file string) bool {
 // Status returns what a run or a check has found, for the status of the cluster. Its advice works in any directory,
 // since it is read later.
 func (a Adviser) Status(end Ending) status.Cluster {
+	a.Access = command.New(a.Access...).Absolute().Words()
 	found := a.found(end)
 	found.SetMembers(a.Members)
 	if a.IsOfFleet && a.Origin.Resumes+a.Origin.Undoes == "" { // Those two take the overlays from a log.
