@@ -26,7 +26,11 @@ func (j *Job) Differences() (warnings, notes []string) { return j.adviser().Lack
 func (j *Job) lacks() []string {
 	warnings, notes := j.adviser().Lacks()
 	for _, note := range notes {
-		j.cluster.noticeOnce(display.Message("note: %s", note))
+		text := display.Message("note: %s", note)
+		if layout := j.cluster.opt.Layout; layout != nil {
+			text = layout(text)
+		}
+		j.cluster.noticeOnce(text)
 	}
 	return warnings
 }

@@ -52,6 +52,9 @@ type Options struct {
 	Prompter Prompter  // nil if there is nobody to ask
 	Notices  io.Writer // gets warnings as lines, from several goroutines; may be nil
 
+	// Layout breaks a note about the old command into lines for Notices. If it is nil, the note is one line.
+	Layout func(note string) string
+
 	isRepair bool // 'certbook repair' starts the run.
 
 	// continuesRun is set if the run resumes or undoes another one. An earlier release may have begun that with

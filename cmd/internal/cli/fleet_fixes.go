@@ -84,8 +84,8 @@ func (j *fleetJob) differences(clusters []string) (lines []string) {
 		case r.WithSteps != "":
 			lines = append(lines, display.Message("%s: %s", r.WithSteps, command))
 		case r.SecondLabel != "":
-			note := display.Message("compared with the last run on %s, this one goes %s", display.Names(r.Clusters, 8), todaysLabel)
-			lines = append(lines, display.Message("note: %s", display.Message("%s: %s", display.Message("%s; to run %s", note, oldLabel), command)))
+			lines = append(lines, display.Message("note: %s", display.Remedies(display.Message("there are two commands for %s", display.Names(r.Clusters, 8)),
+				display.Message("go on %s", todaysLabel), display.Message("%s: %s", display.Message("or run %s", oldLabel), command))))
 		}
 	}
 	return lines

@@ -176,14 +176,18 @@ func (l job) printLacking(plan result) {
 
 // printDifferences prints how a command differs from the old one of its cluster.
 func printDifferences(std streams, warnings, notes []string) {
-	style := std.style(std.err, false)
-	show := func(line string) { fmt.Fprintln(std.err, display.Fix(display.Line(style.Text(line)), style.Width, 2)) }
 	for _, note := range notes {
-		show(display.Message("note: %s", note))
+		fmt.Fprintln(std.err, std.layout(display.Message("note: %s", note)))
 	}
 	for _, warning := range warnings {
-		show(display.Message("warning: %s", warning))
+		fmt.Fprintln(std.err, std.layout(display.Message("warning: %s", warning)))
 	}
+}
+
+// layout translates a message for the standard error, and breaks its lines.
+func (std streams) layout(message string) string {
+	style := std.style(std.err, false)
+	return display.Fix(display.Line(style.Text(message)), style.Width, 2)
 }
 
 // failedPlan returns the error for a plan that was shown and would fail. It does not repeat what the

@@ -100,11 +100,11 @@ func (a Adviser) Lacks() (warnings, notes []string) {
 		notes = append(notes, note)
 	}
 	if c.DiffersBesidesSteps() {
-		note := display.Message("compared with the cluster's last run, this one goes %s", c.TodaysLabel())
-		if len(c.Lacking) == 0 {
-			note = a.withOldCommand(display.Message("%s; to run %s", note, c.OldLabel()), c)
+		ways := []string{display.Message("go on %s", c.TodaysLabel())}
+		if len(c.Lacking) == 0 { // Otherwise the warning has the old command.
+			ways = append(ways, a.withOldCommand(display.Message("or run %s", c.OldLabel()), c))
 		}
-		notes = append(notes, note)
+		notes = append(notes, display.Remedies(display.Message("this command differs from that of the cluster's last run"), ways...))
 	}
 	return warnings, notes
 }

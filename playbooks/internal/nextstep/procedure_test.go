@@ -90,7 +90,7 @@ func TestRunGetsOneNoteOnOtherDifferences(t *testing.T) {
 	warnings, notes := s.adviser("renew force=true").Lacks()
 	assert.Empty(t, warnings)
 	require.Len(t, notes, 1)
-	assert.Regexp(t, `without long \(sets validity\) and keep_for; to run as on .*: certbook run renew --set force=true .*-f long --set keep_for=1y`,
+	assert.Regexp(t, `go on without long \(sets validity\) and keep_for; or run as on .*: certbook run renew --set force=true .*-f long --set keep_for=1y`,
 		s.short(notes...))
 
 	s.addToInventory("vars: {validity: 1825d, keep_for: 365d}")
