@@ -212,7 +212,7 @@ func (n *entry) details(s Style) (lines []string) {
 }
 
 // commandLine returns the line for a command that has changed a host. That of a user is complete, and Certbook's own
-// are shortened. A purpose that names no path gets the arguments of its script.
+// are shortened. One that has a purpose is shown by that alone.
 func commandLine(e engine.Event, s Style) string {
 	status := exitStatus(e)
 	shorten := func(text string) string {
@@ -223,11 +223,8 @@ func commandLine(e engine.Event, s Style) string {
 		return "$ " + strings.ReplaceAll(display.Text(e.Argv), "\n", "\n"+strings.Repeat(" ", entryIndent+2)) + status
 	case e.Message == "":
 		return shorten("$ " + e.Argv)
-	case strings.Contains(e.Message, "/"):
-		return display.Wrap(shorten(e.Message), s.Width, entryIndent)
 	}
-	_, arguments := splitCommand(e.Argv)
-	return display.Wrap(shorten(withArguments(e.Message, arguments)), s.Width, entryIndent)
+	return display.Wrap(shorten(e.Message), s.Width, entryIndent)
 }
 
 // exitStatus returns the end of the line for a command that has failed, or "".

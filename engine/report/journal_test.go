@@ -75,7 +75,7 @@ func TestJournalHasTheChangesOfEachHostTogether(t *testing.T) {
 		events = append(events, e, renewalEvents("m2")[i])
 	}
 	const changes = `renew: changed a, in 20ms
-           save the old version: '/etc/a b.crt'
+           save the old version
            write 2 files below /etc/kubernetes
            write /var/lib/list
            $ systemctl restart kubelet
@@ -91,7 +91,7 @@ func TestJournalShortensOnlyItsOwnCommands(t *testing.T) {
 	text := journal(t, report.Style{Width: 80}, inStep("m1", "hook", "run-command", failed, engine.Event{Kind: engine.StepFailed, Error: "no"})...)
 	require.Equal(t, "07:00:00 m1 hook: failed: no\n           $ sh -c 'echo "+long+"\n             false' sh  # exit status 1\n", text)
 
-	for _, own := range []engine.Command{{Argv: []string{"kubectl", long}}, engine.Script("copy", saveScript, long)} {
+	for _, own := range []engine.Command{{Argv: []string{"kubectl", long}}, engine.Script("copy "+long, saveScript)} {
 		text = journal(t, report.Style{}, inStep("m1", "s", "renew-certs", ran("changes", own), engine.Event{Kind: engine.StepChanged})...)
 		require.Regexp(t, `\n.{157}\.\.\.\n$`, text)
 	}
@@ -136,7 +136,7 @@ func TestJournalOfALogWithoutEffectsAndPurposes(t *testing.T) {
 		events[i].Effect, events[i].Message = "", ""
 	}
 	require.Equal(t, `07:00:00 m1 renew: changed a, in 20ms
-           run a script: '/etc/a b.crt'
+           run a script
            write 2 files below /etc/kubernetes
            write /var/lib/list
            $ systemctl restart kubelet

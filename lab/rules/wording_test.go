@@ -31,7 +31,6 @@ var mayReadMessages = map[string]string{
 	"actions/internal/hostio/startinputs/kubelet_try.go": "the kubelet",
 
 	// Released formats have only the text.
-	"engine/report/journal.go":      "a log has only the message of a closed gate",
 	"engine/log_message_parsing.go": "audit logs",
 	"actions/plugin/plugin.go":      "the description of a plug-in",
 }
