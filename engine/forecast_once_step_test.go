@@ -140,6 +140,24 @@ func TestGateWithOnceMayBeOpenedByAnotherHost(t *testing.T) {
 	require.Equal(t, "m2 say notice, m2 set a", w.did())
 }
 
+// TestOnceDoesNotStopAnotherHostHalfway has a step with once that only finds its work after another host has changed.
+func TestOnceDoesNotStopAnotherHostHalfway(t *testing.T) {
+	w := newWorld()
+	w.keys["m1/publish"], w.keys["m2/cert"] = "done", "done"
+	w.runWithHooks(t, `plays:
+- {name: begin, hosts: masters, steps: [{place: before_run}]}
+- {name: first, hosts: m3, steps: [{id: cert, action: set, with: {key: cert}}, {id: ask, action: look, on: m1}]}
+- name: work
+  hosts: masters
+  steps:
+  - {id: gate, action: later, when: "host.name == 'm1'"}
+  - {id: publish, action: set, once: true, when: "hosts.m3.steps.ask.status == 'ok'", with: {key: publish}}
+  - {id: reload, action: set, when: "host.name == 'm3'", with: {key: reload}}
+`, hooksThatSpeak)
+	require.Contains(t, w.did(), "m2 set publish")
+	require.Contains(t, w.did(), "m3 set reload")
+}
+
 // TestOnceBehindAGateThatCannotBeForeseen has a gate that reads the result of a step on another machine.
 func TestOnceBehindAGateThatCannotBeForeseen(t *testing.T) {
 	const plays = `plays:

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"certbook/engine/internal/hooks"
@@ -83,7 +84,7 @@ func (s *stepRun) postponeIfHooksSleep(ctx context.Context) bool {
 	return true
 }
 
-// hasSleepingHooks reports whether before_run has hooks that watch the step, and has found no change on this host.
+// hasSleepingHooks reports whether before_run has hooks that watch the step, and has found no change on any host.
 func (s *stepRun) hasSleepingHooks() bool {
 	isWatched := false
 	for step := range s.plan.allSteps {
@@ -92,8 +93,10 @@ func (s *stepRun) hasSleepingHooks() bool {
 		case at.Place == hooks.LookAhead:
 			isWatched = step.bound(s.h.name) != nil && s.newStepRun(s.play, step, s.h).watches(s.step, s.h.name)
 		case at.Place == schema.BeforeRun && !at.Opens() && step.Off == "" && isWatched:
-			c := s.changeAt(s.h.name, at.Opener)
-			return !c.Changing && !c.Emergency
+			return !slices.ContainsFunc(slices.Collect(maps.Keys(s.plan.Hosts)), func(host string) bool {
+				c := s.changeAt(host, at.Opener)
+				return c.Changing || c.Emergency
+			})
 		}
 	}
 	return false
@@ -105,5 +108,6 @@ func (s *stepRun) wouldChange(ctx context.Context) bool {
 	ahead.isAhead = true
 	f := s.newForesight([]*stepRun{ahead})
 	defer f.forget()
-	return f.check(ctx, ahead) != nil || len(f.result(ahead).changes) > 0
+	isUndecided := f.check(ctx, ahead) != nil && ahead.bound().effect == Changes
+	return isUndecided || len(f.result(ahead).changes) > 0
 }
