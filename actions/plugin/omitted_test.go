@@ -83,6 +83,7 @@ func TestOmittedOutputStillCountsAsEmpty(t *testing.T) {
 		`steps.today.frozen && steps.today.count == 0 && steps.today.state == ""`,
 		`(steps.today?.count ?? 7) == 0 && (hosts.m1.steps.today.state ?? "other") == ""`,
 		`steps.today?.count != nil`,
+		`!(string(keys(steps.today)) contains "unknown") && !(toJSON(hosts.m1.steps.today) contains "unknown")`,
 		`len(gather("today.count")) == 1`,
 	} {
 		steps := runPlan(t, gatedPlan(t, `{"outputs": {"frozen": true}}`, "action: assert, with: {that: '${"+that+"}'}"))

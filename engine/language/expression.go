@@ -192,8 +192,11 @@ const Fallback = "fallback environment"
 
 // Eval evaluates the expression in env. Errors begin with its position and text.
 func (e *Expression) Eval(env map[string]any) (any, error) {
-	if err := e.checkUnknownOutputs(env); err != nil {
-		return nil, err
+	if e.mayReadUnknownOutput(env) {
+		if _, err := e.tryUnknownOutputs(env); err != nil {
+			return nil, err
+		}
+		env = withoutNotes(env)
 	}
 	v, err := expr.Run(e.program, env)
 	if other, ok := env[Fallback].(func(map[string]any) map[string]any); ok && (err != nil || v == nil && len(e.Requires) > 0) {

@@ -65,9 +65,7 @@ func withTextKeys(value any) any {
 	}
 	byText := map[string]any{}
 	for key, item := range mapping.Seq2() {
-		if _, isNote := item.Interface().(map[string]Unknown); !isNote { // The engine's note is no output of a step.
-			byText[fmt.Sprint(key)] = withTextKeys(item.Interface())
-		}
+		byText[fmt.Sprint(key)] = withTextKeys(item.Interface())
 	}
 	return byText
 }

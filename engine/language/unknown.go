@@ -28,24 +28,18 @@ const UnknownOutputs = "unknown outputs"
 // checkFunction is the name of a function that no document can call.
 const checkFunction = "check output"
 
-// checkUnknownOutputs returns an error if evaluating the expression reads an output that is unknown.
-func (e *Expression) checkUnknownOutputs(env map[string]any) error {
-	_, err := e.tryUnknownOutputs(env)
-	return err
-}
-
 // OmittedOutputs returns the names of the omitted outputs that the expression reads in env. It leaves out those for
 // which the expression has an empty default, because their author has expected that.
 func (e *Expression) OmittedOutputs(env map[string]any) []string {
+	if !e.mayReadUnknownOutput(env) {
+		return nil
+	}
 	omitted, _ := e.tryUnknownOutputs(env) // Eval reports the error.
 	return omitted
 }
 
 // tryUnknownOutputs evaluates the expression with a check in front of each name.
 func (e *Expression) tryUnknownOutputs(env map[string]any) (omitted []string, problem error) {
-	if !e.mayReadUnknownOutput(env) {
-		return nil, nil
-	}
 	withDefault, withEmptyDefault := e.optionalReads()
 	check := func(arguments ...any) (any, error) {
 		result, name, offset := arguments[0], arguments[1].(string), arguments[2].(int)
@@ -94,6 +88,33 @@ func unknownOutputsOf(result any) map[string]Unknown {
 	values, _ := result.(map[string]any)
 	unknown, _ := values[UnknownOutputs].(map[string]Unknown)
 	return unknown
+}
+
+// withoutNotes returns an environment, or one of its hosts, without the key [UnknownOutputs] in the results of its steps.
+// An expression that lists a whole result would take that key for an output.
+func withoutNotes(env map[string]any) map[string]any {
+	plain := maps.Clone(env)
+	if steps, ok := env["steps"].(map[string]any); ok {
+		steps = maps.Clone(steps)
+		for id, result := range steps {
+			if values, _ := result.(map[string]any); values[UnknownOutputs] != nil {
+				values = maps.Clone(values)
+				delete(values, UnknownOutputs)
+				steps[id] = values
+			}
+		}
+		plain["steps"] = steps
+	}
+	if hosts, _ := env["hosts"].(map[string]any); len(hosts) > 0 {
+		byName, list := map[string]any{}, []any{}
+		for _, name := range slices.Sorted(maps.Keys(hosts)) {
+			host, _ := hosts[name].(map[string]any)
+			byName[name] = withoutNotes(host)
+			list = append(list, byName[name])
+		}
+		plain["hosts"], plain[HostList] = byName, list
+	}
+	return plain
 }
 
 // optionalReads returns the offsets of the names that the expression can do without, such as X in X ?? Y. expr
