@@ -49,10 +49,13 @@ func readHomes(ctx context.Context, p engine.Probe, files []record.History) (hom
 		return nil, err
 	}
 	layout, err := node.Survey(ctx, p)
+	if err != nil {
+		return homes{}, nil //nolint:nilerr // Any of them may hold the control plane, so a conflict counts as it does elsewhere.
+	}
 	for _, dir := range controlPlaneDirs(layout) {
 		all[path.Clean(dir)] = false
 	}
-	return all, err
+	return all, nil
 }
 
 // addUnlisted adds those directories in /home that no account names. One that root owns is not a person's.
