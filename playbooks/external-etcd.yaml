@@ -78,6 +78,7 @@ plays:
           cas: ${gather_by_host("expiry.cas")}
           etcd_down: ${gather_by_host("expiry.etcd_down")}
           healthy: ${gather_by_host("preflight.healthy")}
+          work: ${gather_by_host("this_master.summary")}
 
       - id: master_hosts
         action: compare-masters
@@ -102,8 +103,8 @@ plays:
           down: ${steps.expiry.control_plane_expired > 0}
           emergency: ${steps.master_hosts.out_of_service && sum(gather("expiry.control_plane_expired")) > 0}
 
-  # Expired members come first, one at a time, if the others would have to wait for
-  # them at their gate. Nothing is rolled back here, because the old files do not work.
+  # Expired members come first, one at a time, if a due one would have to wait for
+  # them at its gate. Nothing is rolled back here, because the old files do not work.
   - name: expired
     hosts: etcd
     serial: 1
@@ -147,7 +148,6 @@ plays:
         when: not steps.etcd_hosts.out_of_service
     finally:
       - place: always_after_host
-        when: not steps.etcd_hosts.out_of_service
 
   # Without a quorum, a single renewed member cannot become healthy. So the run only
   # waits for the members once all have their files, and starts them together.
@@ -169,20 +169,19 @@ plays:
 
       - place: after_host
         when: steps.etcd_hosts.out_of_service
-    finally:
-      - place: always_after_host
-        when: steps.etcd_hosts.out_of_service
 
   - name: etcd
     hosts: etcd
     serial: 1               # never two members at once: etcd needs its quorum
     on_failure: rollback
     steps:
-      # The other members must be able to run without this one; see renew. A plan
-      # cannot know that while some have expired.
+      # The other members must be able to run without this one; see renew. While
+      # some have expired, a plan cannot know that, and an idle member need not.
       - id: etcd_gate
         action: health-gate
-        when: steps.expiry.api_expired == 0 && vars.restart != "none" && not (run.dry && steps.etcd_hosts.expired_first)
+        when: >-
+          steps.expiry.api_expired == 0 && vars.restart != "none" &&
+          not (true in gather("expiry.etcd_down") && (run.dry || not steps.this_master.will_change))
         retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
 
       - id: etcd_healthy
@@ -265,15 +264,8 @@ plays:
           names: [apiserver-etcd-client]
           before: ${vars.renew_before}
 
-      - id: has_signer
-        action: assert
-        with:
-          that: >-
-            ${len(steps?.requests?.unsigned ?? []) == 0 ||
-            any(values(hosts), any(.steps?.expiry?.certificates ?? [], .name == "etcd-server" && .renewable))}
-          message: no host of this run has the key of etcd's CA; add the member that has it to the group etcd, or sign apiserver-etcd-client.csr in ${vars.exchange}/HOST yourself, save the certificate next to it as apiserver-etcd-client.crt, and run again
-
   # The first host with the CA key signs all requests; the others have nothing left to sign.
+  # If no host has the key, a request makes the step fail before any master changes.
   - name: sign
     hosts: etcd
     serial: 1
@@ -281,7 +273,9 @@ plays:
     steps:
       - id: sign
         action: sign-certs
-        when: any(steps.expiry.certificates, .name == "etcd-server" && .renewable)
+        when: >-
+          any(steps.expiry.certificates, .name == "etcd-server" && .renewable) ||
+          none(values(hosts), any(.steps?.expiry?.certificates ?? [], .name == "etcd-server" && .renewable))
         with:
           from: ${vars.exchange}
           names: [apiserver-etcd-client]

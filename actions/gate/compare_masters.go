@@ -55,7 +55,7 @@ type comparison struct {
 	Expired    []string `expr:"expired" doc:"the control-plane nodes with an expired certificate that the control plane needs" json:"expired"`
 
 	OutOfService bool `expr:"out_of_service" doc:"with healthy: whether more than half of the hosts were checked, and none of those is healthy" json:"out_of_service,omitempty"`
-	ExpiredFirst bool `expr:"expired_first" doc:"with etcd_down: whether such members must be renewed before the others have their turn, because those are not down, or etcd is out of service" json:"expired_first,omitempty"`
+	ExpiredFirst bool `expr:"expired_first" doc:"with etcd_down: whether such members must be renewed before the others have their turn, because a due one comes before them, or etcd is out of service" json:"expired_first,omitempty"`
 
 	AddSANs    []string `expr:"common_add_sans" examples:"[[api.example]]" doc:"the SANs that are added on all checked control-plane nodes" json:"common_add_sans,omitempty"`
 	RemoveSANs []string `expr:"common_remove_sans" examples:"[[old.example]]" doc:"the SANs that are removed from all of them" json:"common_remove_sans,omitempty"`
@@ -127,18 +127,21 @@ func (a *compareMasters) areOutOfService() bool {
 	return 2*unhealthy > len(a.Masters)
 }
 
-// needExpiredFirst reports whether the etcd members cannot simply be renewed in their order. A good member would wait for
-// an expired one at its gate, and without a quorum, the first renewed one would wait for the second.
+// needExpiredFirst reports whether the etcd members cannot simply be renewed in their order. A due member would wait at
+// its gate for an expired one that comes later, and without a quorum, the first renewed one would wait for the second.
 func (a *compareMasters) needExpiredFirst(areOutOfService bool) bool {
-	down, others := 0, 0
+	down, wouldWait := 0, false
 	for _, m := range a.Masters {
-		if a.EtcdDown[m.Name] {
+		switch {
+		case !a.EtcdDown[m.Name]:
+			wouldWait = wouldWait || m.Due
+		case wouldWait:
+			return true
+		default:
 			down++
-		} else if m.Checked {
-			others++
 		}
 	}
-	return down > 0 && others > 0 || down > 1 && areOutOfService
+	return down > 1 && areOutOfService
 }
 
 // masters returns what the arguments say about each host that is compared.
