@@ -45,7 +45,7 @@ func reportEtcdWithoutHost(std streams, inv *schema.Inventory, masters []ping.Re
 		return
 	}
 	style := std.style(std.out, false)
-	note := style.Language.Say("The cluster uses an external etcd, and no host has the address of %s. "+
+	note := style.Say("The cluster uses an external etcd, and no host has the address of %s. "+
 		"To renew etcd's certificates, add its hosts to the group etcd of the inventory.", display.Line(strings.Join(endpoints, ", ")))
 	fmt.Fprintf(std.out, "%s\n\n", display.Wrap(note, style.Width, 0))
 }
