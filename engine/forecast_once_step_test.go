@@ -140,6 +140,16 @@ func TestGateWithOnceMayBeOpenedByAnotherHost(t *testing.T) {
 	require.Equal(t, "m2 say notice, m2 set a", w.did())
 }
 
+func TestStepOnAnotherMachineWakesOnlyTheHooksOfTheRun(t *testing.T) {
+	w := newWorld()
+	w.runWithHooks(t, `plays:
+- {name: begin, hosts: m1, steps: [{place: before_run}]}
+- {name: work, hosts: m1, steps: [{place: before_host}, {id: a, action: command, on: m3, with: {key: a}}]}
+`, hooksThatSpeak)
+	require.Contains(t, w.did(), "m1 say notice")
+	require.NotContains(t, w.did(), "drain")
+}
+
 // TestOnceDoesNotStopAnotherHostHalfway has a step with once that only finds its work after another host has changed.
 func TestOnceDoesNotStopAnotherHostHalfway(t *testing.T) {
 	w := newWorld()

@@ -165,11 +165,13 @@ func (s *stepRun) lookAhead(ctx context.Context) (ahead placeChange) {
 // watches reports whether the changes of a step on a host count for the place that this step opens.
 func (s *stepRun) watches(step *PlannedStep, host string) bool {
 	place, bound := s.step.placed, step.bound(host)
-	if !place.Watched[step.documentID] || bound == nil || step.On != "" {
+	if !place.Watched[step.documentID] || bound == nil {
 		return false
 	}
-	isForRun := place.Place == hooks.LookAhead || hooks.IsForWholeRun(place.Place)
-	return bound.effect == Changes || bound.effect == Prepares && isForRun
+	if place.Place == hooks.LookAhead || hooks.IsForWholeRun(place.Place) {
+		return bound.effect == Changes || bound.effect == Prepares
+	}
+	return bound.effect == Changes && step.On == "" // A step on another machine is no reason to drain this one.
 }
 
 // changesAhead joins what all hosts have found by looking ahead. It is empty on a host that does not change.
