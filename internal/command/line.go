@@ -107,7 +107,7 @@ func (l Line) Filled(other Line) Line {
 func (l Line) Absolute() Line {
 	l.args = slices.Clone(l.args)
 	for i, a := range l.args {
-		if full, err := filepath.Abs(a.value()); err == nil && IsPath(a.flag, a.value()) {
+		if full, err := filepath.Abs(a.value()); err == nil && a.value() != "" && IsPath(a.flag, a.value()) {
 			l.args[i].words = []string{a.words[0], full}
 		}
 	}

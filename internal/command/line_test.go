@@ -28,6 +28,7 @@ func TestOnlyPathsBecomeAbsolute(t *testing.T) {
 	line := New("run", "-i", "m1,m2", "-i", "inv", "--ssh-config", "none", "-f", "site.yaml", "--set", "a=b", "-K")
 	assert.Equal(t, "certbook run -i m1,m2 -i /inv --ssh-config none -f /site.yaml --set a=b -K", line.Absolute().String())
 	assert.Equal(t, []string{"site.yaml"}, line.Values("overlay"), "the original stays")
+	assert.Equal(t, []string{""}, New("run", "--sign-key", "").Absolute().Values("sign-key"), "an empty value turns the flag off")
 }
 
 func TestLineIsQuotedAndRedactedAndHasSudo(t *testing.T) {
