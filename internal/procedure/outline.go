@@ -76,7 +76,7 @@ const kubeadmValidity = 365 * 24 * time.Hour
 
 // AlwaysRenews reports whether each run would renew, even the day after the last.
 func (o Outline) AlwaysRenews() bool {
-	return o.Forces || o.HasForcingStep || IsAlwaysDue(o.RenewBefore, o.Validity)
+	return o.Forces || IsAlwaysDue(o.RenewBefore, o.Validity)
 }
 
 // IsAlwaysDue reports whether a new certificate is due at once. A validity of 0 is that of kubeadm.

@@ -34,7 +34,7 @@ func (t Today) WhyNoTimer(playbook string, scope advice.Scope, needsAttention bo
 			"of the last run: %s. If every renewal needs one, list it under overlays: or vars: in the inventory.", display.Names(toReview, 0))
 	case err != nil && t.Loader != nil:
 		reason = display.Message("its documents have an error; find it with 'certbook plan'")
-	case outline.AlwaysRenews():
+	case outline.AlwaysRenews() || outline.HasForcingStep:
 		reason = display.Message("it would renew every night; set force to false in variables and steps, and renew_before to less than the validity")
 	case len(overruled) > 0:
 		reason = display.Message("its flags would overrule the inventory's %s; renew without those flags, or change the inventory", joined(overruled))

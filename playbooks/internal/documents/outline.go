@@ -41,7 +41,9 @@ func (l *Loaded) Outline() (procedure.Outline, error) {
 
 // alwaysRenews reports whether a step renews what is not due, whatever the steps before it have found.
 func (l *Loaded) alwaysRenews(step schema.Step) bool {
-	if strings.HasPrefix(step.Action.Value, "restart-") || len(reads.Of(step, reads.When).FieldsOf("steps")) > 0 {
+	action := step.Action.Value
+	renews := strings.HasPrefix(action, "renew-") || slices.Contains([]string{"gen-kubeconfig", "request-certs", "install-certs"}, action)
+	if !renews || len(reads.Of(step, reads.When).FieldsOf("steps")) > 0 {
 		return false
 	}
 	before, validity := longest(l.argument(step, "before")), longest(l.argument(step, "validity"))
