@@ -87,7 +87,11 @@ func (t translator) messageAfterSubjects(english string) (translation string, fo
 			subjects := strings.TrimSuffix(english, rest)
 			return subjects + translation, true
 		}
-		_, rest, _ = strings.Cut(rest, subjectSeparator)
+		var subject string
+		subject, rest, _ = strings.Cut(rest, subjectSeparator)
+		if strings.Contains(subject, messageSeparator) { // It is no name, but has messages of its own.
+			break
+		}
 	}
 	return "", false
 }

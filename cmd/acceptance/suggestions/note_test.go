@@ -20,4 +20,6 @@ func TestNoteOnTheOldCommandFitsTheTerminal(t *testing.T) {
   keep_backups, renew_before);
   or run as on DATE:
   certbook run`, regexp.MustCompile(`\d+ \w+ \d{4}`).ReplaceAllString(note, "DATE"))
+
+	require.NotContains(t, s.run("install-timer --print -i inventory.yaml -f production.yaml --lang ko"), "this command differs")
 }
