@@ -175,13 +175,18 @@ func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error
 	if err != nil {
 		return nil, err
 	}
-	if queryOf(action) != "" || s.bound().effect == Waits || s.step.On != "" {
+	isOutOfReach := s.step.On != "" && (s.machine() == nil || s.machine().conn == nil || s.bound().effect != Changes)
+	if queryOf(action) != "" || s.bound().effect == Waits || isOutOfReach {
 		return nil, errUnknown
+	}
+	probe := f.probe
+	if s.machine() != s.h { // The forecast knows nothing of that machine.
+		probe = &planProbe{Probe: &recorder{Host: s.machine().conn, s: f.present}, silent: &recall.SilentServers{}, now: s.Now}
 	}
 	ctx, cancel := s.withTimeout(ctx, action)
 	defer cancel()
 	s.action = action
-	res, err := s.checkRecovering(ctx, action, f.probe)
+	res, err := s.checkRecovering(ctx, action, probe)
 	if err != nil {
 		return nil, err
 	}
