@@ -78,7 +78,7 @@ plays:
           cas: ${gather_by_host("expiry.cas")}
           etcd_down: ${gather_by_host("expiry.etcd_down")}
           healthy: ${gather_by_host("preflight.healthy")}
-          work: ${gather_by_host("this_master.summary")}
+          work: '${vars.restart == "none" ? {} : gather_by_host("this_master.summary")}' # Without restarts, no member waits.
 
       - id: master_hosts
         action: compare-masters

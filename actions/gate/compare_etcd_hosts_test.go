@@ -11,7 +11,7 @@ import (
 func TestOrderOfEtcdMembers(t *testing.T) {
 	for members, want := range map[string][2]bool{
 		"ggg": {false, false}, "ggx": {false, false}, "xdd": {false, false}, "ccc": {false, false},
-		"gdx": {true, false}, "dcg": {true, false},
+		"gdx": {true, false}, "dcg": {true, false}, "dxggg": {false, false}, "dxxgg": {true, false},
 		"xxx": {true, true}, "xx-": {true, true}, "x--": {false, false}, "x": {false, true},
 	} {
 		a := compareMasters{EtcdDown: map[string]bool{}, Healthy: map[string]bool{}}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"certbook/actions/internal/model/pki"
+	"certbook/actions/node"
 	"certbook/engine"
 )
 
@@ -130,18 +131,17 @@ func (a *compareMasters) areOutOfService() bool {
 // needExpiredFirst reports whether the etcd members cannot simply be renewed in their order. A due member would wait at
 // its gate for an expired one that comes later, and without a quorum, the first renewed one would wait for the second.
 func (a *compareMasters) needExpiredFirst(areOutOfService bool) bool {
-	down, wouldWait := 0, false
+	down, hasPassedDue, isBehindDue := 0, false, false
 	for _, m := range a.Masters {
-		switch {
-		case !a.EtcdDown[m.Name]:
-			wouldWait = wouldWait || m.Due
-		case wouldWait:
-			return true
-		default:
+		if a.EtcdDown[m.Name] {
 			down++
+			isBehindDue = hasPassedDue
+		} else if m.Due {
+			hasPassedDue = true
 		}
 	}
-	return down > 1 && areOutOfService
+	wouldWait := isBehindDue && !node.CanSpareOne(len(a.Masters)-down, len(a.Masters))
+	return wouldWait || down > 1 && areOutOfService
 }
 
 // masters returns what the arguments say about each host that is compared.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/basic"
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
@@ -119,6 +120,7 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 			return engine.Result{}, err
 		}
 	}
+	out.WillChange = out.WillChange || layout.EtcdOnly && mayStopEtcd(ctx, p, out)
 	out.Summary = pki.Work{Due: out.NeedsRenewal || len(out.External) > 0, CannotWait: out.CannotWait, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs}
 	return engine.Result{Outputs: out, Warnings: warnings}, ctx.Err()
 }
@@ -166,6 +168,14 @@ func (a *findWork) wouldRestart(ctx context.Context, p engine.Probe, layout kube
 		servers = append(servers, &RenewKubeletServer{Before: a.Before})
 	}
 	return !complete || wouldChange(ctx, p, containers) || wouldChange(ctx, p, kubelets) || wouldChange(ctx, p, servers)
+}
+
+// mayStopEtcd reports whether a site's own step may restart the member on an etcd host, with a command or as a service.
+func mayStopEtcd(ctx context.Context, p engine.Probe, soFar work) bool {
+	commands, areCommandsKnown := later[*basic.RunCommand](ctx, p, soFar)
+	commands = slices.DeleteFunc(commands, func(step *basic.RunCommand) bool { return step.ReadOnly || step.Harmless })
+	services, areServicesKnown := later[*restart.RestartService](ctx, p, soFar)
+	return !areCommandsKnown || !areServicesKnown || len(commands) > 0 || wouldChange(ctx, p, services)
 }
 
 // ownRestart returns the restart that the arguments of this step describe.

@@ -236,3 +236,21 @@ func TestOneRepairBringsBackAnExpiredEtcd(t *testing.T) {
 	require.True(t, s.lasts("m1", "apiserver-etcd-client.crt"))
 	s.ends(0, "check", "--limit", "masters,etcd")
 }
+
+func TestGatesHoldWhileAMemberHasExpired(t *testing.T) {
+	t.Parallel()
+	s := newSplitSandbox(t, 300*nodetest.Day)
+	s.expire("m3", "etcd/server")
+	freeze := filepath.Join(s.Dir, "freeze.yaml")
+	nodetest.Put(t, freeze, "{version: 1, insert: [{before: backup_etcd, steps: [{id: freeze, action: postpone, with: {reason: frozen}}]}]}", 0o600)
+	_, stdout, stderr := clitest.Certbook(t, "run", "external-etcd", "--yes", "-f", freeze, "-i", s.Inventory, "--run-dir", s.Runs)
+	require.Contains(t, stdout, "postponed on m3", stderr)
+	require.False(t, s.lasts("m3", "etcd/server.crt"))
+
+	// A site's own restart of an idle member must wait at the gate, which the sandbox never passes.
+	restart := filepath.Join(s.Dir, "restart.yaml")
+	nodetest.Put(t, restart, "{version: 1, steps: [{id: etcd_gate, retry: {attempts: 1}}], "+
+		"insert: [{after: restart_etcd, steps: [{id: ours, action: run-command, with: {argv: ['true']}}]}]}", 0o600)
+	_, _, stderr = clitest.Certbook(t, "run", "external-etcd", "--yes", "-f", restart, "-i", s.Inventory, "--run-dir", s.Runs)
+	require.Contains(t, stderr, "m2: etcd_gate: ")
+}
