@@ -110,7 +110,11 @@ func documentedDifferences(tb testing.TB) string {
 func (u *upgrade) broken(name, format string, args ...any) {
 	u.Helper()
 	_, section, _ := strings.Cut(documentedDifferences(u), "\n## What differs from "+u.old.name+"\n")
-	if !strings.Contains(section, "`"+name+"`") {
+	quoted := "`" + name + "`"
+	if flag, isDefault := strings.CutSuffix(name, " by default"); isDefault { // A command in backquotes has to be valid.
+		quoted = "`" + flag + "` by default"
+	}
+	if !strings.Contains(section, quoted) {
 		u.Errorf("%s: %s", name, fmt.Sprintf(format, args...))
 	}
 }
