@@ -225,6 +225,9 @@ func (f *foresight) resolve(ctx context.Context, s *stepRun, exprs ...*language.
 			if !slices.Contains(e.Steps, other.step.documentID) {
 				continue
 			}
+			if other.step.On != "" { // The forecast does not know what it would find on that machine.
+				return errUnknown
+			}
 			if err := f.check(ctx, other); err != nil {
 				return err
 			}
