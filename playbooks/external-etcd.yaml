@@ -181,7 +181,7 @@ plays:
         action: health-gate
         when: >-
           steps.expiry.api_expired == 0 && vars.restart != "none" &&
-          not (true in gather("expiry.etcd_down") && (run.dry || not steps.this_master.will_change))
+          not (true in gather("expiry.etcd_down") && (run.dry || not (steps.this_master.will_change || steps.this_master.may_stop_etcd)))
         retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
 
       - id: etcd_healthy

@@ -54,6 +54,7 @@ type work struct {
 	External     []string `expr:"external" doc:"certificates that are due and must be signed elsewhere" json:"external"`
 	CannotWait   bool     `expr:"cannot_wait" doc:"whether a locally renewable certificate is damaged or expires before the external ones, none of which has stopped a component" json:"cannot_wait"`
 	Damaged      bool     `expr:"damaged" doc:"whether a component needs a certificate that is missing, damaged or not accepted" json:"damaged"`
+	MayStopEtcd  bool     `expr:"may_stop_etcd" doc:"on a host of an external etcd: whether a later step may run a command or restart a service" json:"may_stop_etcd,omitempty"`
 
 	Summary pki.Work `expr:"summary" doc:"for compare-masters" json:"summary,omitzero"`
 }
@@ -120,7 +121,7 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 			return engine.Result{}, err
 		}
 	}
-	out.WillChange = out.WillChange || layout.EtcdOnly && mayStopEtcd(ctx, p, out)
+	out.MayStopEtcd = layout.EtcdOnly && mayStopEtcd(ctx, p, out)
 	out.Summary = pki.Work{Due: out.NeedsRenewal || len(out.External) > 0, CannotWait: out.CannotWait, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs}
 	return engine.Result{Outputs: out, Warnings: warnings}, ctx.Err()
 }
@@ -175,7 +176,7 @@ func mayStopEtcd(ctx context.Context, p engine.Probe, soFar work) bool {
 	commands, areCommandsKnown := later[*basic.RunCommand](ctx, p, soFar)
 	commands = slices.DeleteFunc(commands, func(step *basic.RunCommand) bool { return step.ReadOnly || step.Harmless })
 	services, areServicesKnown := later[*restart.RestartService](ctx, p, soFar)
-	return !areCommandsKnown || !areServicesKnown || len(commands) > 0 || wouldChange(ctx, p, services)
+	return !areCommandsKnown || !areServicesKnown || len(commands)+len(services) > 0
 }
 
 // ownRestart returns the restart that the arguments of this step describe.
