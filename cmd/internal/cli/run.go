@@ -238,7 +238,11 @@ func (l job) timerHint(rep result) string {
 	in, style := rep.Origin.Invocation, l.prompts.std.style(l.prompts.std.err, false)
 	isAtTerminal := !l.forTimer && style.Width > 0
 	isRenewal := rep.Origin.Undoes == "" && (in.BasedOn == "" || in.BasedOn == playbookName(nil)) // A recovery is not.
-	if !isAtTerminal || !isRenewal || !rep.Outcome.OK() || status.Of(rep.Report, in, time.Now()).Run.Renewed == 0 || timer.Installed(timer.Dir) {
+	if !isAtTerminal || !isRenewal {
+		return ""
+	}
+	hasRenewed := rep.Outcome.OK() && status.Of(rep.Report, in, time.Now()).Run.Renewed > 0
+	if !hasRenewed || timer.Installed(timer.Dir) {
 		return ""
 	}
 	if why := l.WhyNoTimer(rep.Result); why != "" {
