@@ -61,7 +61,7 @@ func printSteps(t *testing.T, r result) {
 func kubeadmSeconds(t *testing.T, r result) map[string]float64 {
 	t.Helper()
 	took := map[string]float64{}
-	err := audit.Read(filepath.Join(dir, "runs", r.Run, "audit.jsonl"), func(rec audit.Record) error {
+	err := audit.Read(filepath.Join(runDir, r.Run, "audit.jsonl"), func(rec audit.Record) error {
 		if e := rec.Event; e.Kind == engine.CommandRun && e.Step == "renew" && strings.HasPrefix(e.Argv, "kubeadm ") {
 			took[e.Host] += float64(e.Millis) / 1000
 		}

@@ -48,7 +48,7 @@ func here(t *testing.T, script string, args ...string) string {
 // onLab runs a command of Certbook, which must have this exit code, and returns all that it prints.
 func onLab(t *testing.T, want int, args ...string) string {
 	t.Helper()
-	code, stdout, stderr, _ := call(t, append(args, "-i", lab.Path("inventory.yaml"), "--run-dir", filepath.Join(dir, "runs"))...)
+	code, stdout, stderr, _ := call(t, append(args, "-i", lab.Path("inventory.yaml"), "--run-dir", runDir)...)
 	require.Equal(t, want, code, stdout+stderr)
 	t.Logf("certbook %s\n%s", strings.Join(args, " "), stdout)
 	return stdout + stderr

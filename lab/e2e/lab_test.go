@@ -34,6 +34,7 @@ var (
 	lab      *cluster.Lab
 	certbook string // the program
 	dir      string // of this run: the program, run directories; it goes with the lab
+	runDir   string // of the current scenario
 	artifact string // the figures; they stay
 	commit   string // of the program
 )
@@ -78,6 +79,7 @@ func reset(t *testing.T) {
 // other.
 func on(t *testing.T, opt cluster.Options) {
 	t.Helper()
+	useNewRunDir(t)
 	var err error
 	lab, err = cluster.Open(filepath.Dir(dir), opt, os.Stderr)
 	require.NoError(t, err)
@@ -93,6 +95,15 @@ func on(t *testing.T, opt cluster.Options) {
 			t.Logf("the cluster in the end: %v\n%s", err, out)
 		}
 	})
+}
+
+// useNewRunDir gives the scenario an empty run directory, so that an unfinished run of another scenario cannot fail it.
+// Commands without --run-dir use it too. It stays until the lab is removed, for those who look into a failure.
+func useNewRunDir(t *testing.T) {
+	t.Helper()
+	runDir = filepath.Join(dir, "runs", strings.ReplaceAll(t.Name(), "/", "_"))
+	require.NoError(t, os.RemoveAll(runDir))
+	t.Setenv("CERTBOOK_RUN_DIR", runDir)
 }
 
 // ages runs a scenario on the default lab and on the aged one, which takes long.
@@ -179,15 +190,14 @@ func (r result) seconds(host string) float64 {
 // play runs a playbook on the lab and returns how it went.
 func play(t *testing.T, args ...string) result {
 	t.Helper()
-	runs := filepath.Join(dir, "runs")
 	args = append([]string{"run"}, args...)
-	args = append(args, "-i", lab.Path("inventory.yaml"), "--yes", "-o", "json", "--run-dir", runs)
+	args = append(args, "-i", lab.Path("inventory.yaml"), "--yes", "-o", "json", "--run-dir", runDir)
 	code, stdout, stderr, took := call(t, args...)
 	var r result
 	require.NoError(t, json.Unmarshal([]byte(stdout), &r), "%s\n%s", stdout, stderr)
 	r.code, r.stderr, r.took = code, stderr, took
 	t.Logf("certbook %s: exit code %d in %.1f s", strings.Join(args[:min(2, len(args))], " "), code, took.Seconds())
-	verified, out, problem, _ := call(t, "audit", "verify", "--run-dir", runs)
+	verified, out, problem, _ := call(t, "audit", "verify", "--run-dir", runDir)
 	require.Zero(t, verified, "%s%s", out, problem)
 	return r
 }

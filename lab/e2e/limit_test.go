@@ -15,7 +15,6 @@ import (
 // other two, and the advised command must renew them.
 func renewOneAndThenTheRest(t *testing.T) {
 	require.NoError(t, lab.Expire(t.Context(), 8*24*time.Hour, lab.Nodes...))
-	runDir := t.TempDir()
 	stillDue := func() (hosts []string) {
 		for _, n := range lab.Nodes {
 			if time.Until(onDisk(t, n, pki+"apiserver.crt").NotAfter) < 30*24*time.Hour {

@@ -26,7 +26,6 @@ func TestOldestPrograms(t *testing.T) {
 	runtime, _ := lab.Software()
 	require.Contains(t, runtime, "docker")
 	t.Cleanup(func() { changeOldestPrograms(t, "remove") }) // A reset of the lab would keep them.
-	runs := filepath.Join(dir, "runs")
 
 	require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))
 	changeOldestPrograms(t, "install")
@@ -36,7 +35,7 @@ func TestOldestPrograms(t *testing.T) {
 	requireServed(t, due)
 	requireWorks(t)
 
-	code, stdout, stderr, rollbackTook := call(t, "rollback", renewal.Run, "--yes", "--run-dir", runs)
+	code, stdout, stderr, rollbackTook := call(t, "rollback", renewal.Run, "--yes", "--run-dir", runDir)
 	require.Zero(t, code, stdout+stderr)
 	require.Equal(t, due, serials(t))
 	requireServesDisk(t)
@@ -47,7 +46,7 @@ func TestOldestPrograms(t *testing.T) {
 	_, err := lab.Kubectl(t.Context(), "get", "nodes", "--request-timeout=2s")
 	require.Error(t, err, "the API must be gone")
 	expired := serials(t)
-	code, stdout, stderr, repairTook := call(t, "repair", "-i", lab.Path("inventory.yaml"), "--yes", "--run-dir", runs)
+	code, stdout, stderr, repairTook := call(t, "repair", "-i", lab.Path("inventory.yaml"), "--yes", "--run-dir", runDir)
 	require.Zero(t, code, stdout+stderr)
 	requireServed(t, expired)
 	requireWorks(t)

@@ -320,7 +320,7 @@ func TestRotationLeavesAWorker(t *testing.T) {
 	onCALab(t, cluster.Options{Masters: 1, Worker: true})
 	w, ca := lab.Workers[0], onDisk(t, lab.Nodes[0], pki+"ca.crt")
 	r := signs(t, "rotate-ca", "--set", "cas=[ca]")
-	code, stdout, stderr, _ := call(t, "rollback", r.Run, "--yes", "--run-dir", filepath.Join(dir, "runs"))
+	code, stdout, stderr, _ := call(t, "rollback", r.Run, "--yes", "--run-dir", runDir)
 	require.Zero(t, code, stdout+stderr)
 	require.True(t, ca.Equal(onDisk(t, w, pki+"ca.crt")))
 	requireWorks(t) // with the first admin.conf

@@ -69,7 +69,7 @@ func spent(events []engine.Event) string {
 func printSpent(t *testing.T, r result) {
 	t.Helper()
 	var events []engine.Event
-	require.NoError(t, audit.Read(filepath.Join(dir, "runs", r.Run, "audit.jsonl"), func(rec audit.Record) error {
+	require.NoError(t, audit.Read(filepath.Join(runDir, r.Run, "audit.jsonl"), func(rec audit.Record) error {
 		events = append(events, rec.Event)
 		return nil
 	}))

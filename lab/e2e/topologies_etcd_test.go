@@ -37,7 +37,7 @@ func TestExternalEtcd(t *testing.T) {
 	requireOneMemberAtATime(t)
 	requireKeysStayed(t, exchange)
 
-	code, stdout, stderr, _ := call(t, "rollback", r.Run, "--yes", "--run-dir", filepath.Join(dir, "runs"))
+	code, stdout, stderr, _ := call(t, "rollback", r.Run, "--yes", "--run-dir", runDir)
 	require.Contains(t, []int{0, attention}, code, stdout+stderr) // The old certificates are due.
 	require.Equal(t, before, pkiFiles(t))
 	requireMembersServeDisk(t)
@@ -71,7 +71,7 @@ func TestExternalEtcdExpired(t *testing.T) {
 		work := t.TempDir()
 		t.Chdir(work) // Requests are written below the working directory.
 		began := time.Now()
-		code, stdout, stderr, took := call(t, "repair", "-i", lab.Path("inventory.yaml"), "--yes", "--run-dir", filepath.Join(dir, "runs"))
+		code, stdout, stderr, took := call(t, "repair", "-i", lab.Path("inventory.yaml"), "--yes", "--run-dir", runDir)
 		t.Log(stdout + stderr)
 		require.Zero(t, code)
 		for _, n := range lab.Nodes {
@@ -214,7 +214,7 @@ func requireKeysStayed(t *testing.T, onController string) {
 			require.Empty(t, copies, "%s has a key of %s", n.Host, owner.Host)
 		}
 	}
-	keys, _ := exec.CommandContext(t.Context(), "grep", "-rls", "-e", "-----BEGIN [A-Z ]*PRIVATE KEY", onController, filepath.Join(dir, "runs")).Output()
+	keys, _ := exec.CommandContext(t.Context(), "grep", "-rls", "-e", "-----BEGIN [A-Z ]*PRIVATE KEY", onController, runDir).Output()
 	require.Empty(t, string(keys), "no key comes to the controller")
 }
 

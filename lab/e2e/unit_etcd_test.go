@@ -4,7 +4,6 @@ package e2e_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -113,7 +112,7 @@ func renewsEtcdUnderLoad(t *testing.T) result {
 
 func rollsEtcdBack(t *testing.T, r result, before map[string]string) {
 	t.Helper()
-	code, stdout, stderr, _ := call(t, "rollback", r.Run, "--yes", "--run-dir", filepath.Join(dir, "runs"))
+	code, stdout, stderr, _ := call(t, "rollback", r.Run, "--yes", "--run-dir", runDir)
 	require.Contains(t, []int{0, attention}, code, stdout+stderr) // the old ones are due
 	require.Equal(t, before, etcdFiles(t))
 	requireEtcdWorks(t)

@@ -4,7 +4,6 @@ package e2e_test
 
 import (
 	"flag"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -61,7 +60,7 @@ func rollBackRenewal(t *testing.T) time.Duration {
 	renewal := succeeds(t, "--set", "force=true", "--limit", "m2")
 	require.NotEqual(t, before, serials(t))
 	requireServesDisk(t)
-	code, stdout, stderr, took := call(t, "rollback", renewal.Run, "--yes", "--run-dir", filepath.Join(dir, "runs"))
+	code, stdout, stderr, took := call(t, "rollback", renewal.Run, "--yes", "--run-dir", runDir)
 	require.Zero(t, code, stdout+stderr)
 	require.Equal(t, before, serials(t))
 	requireServesDisk(t)
@@ -129,7 +128,7 @@ func renewAlive(t *testing.T, pace time.Duration) {
 // promisedDowntime returns for how long the plan says that an API server is down.
 func promisedDowntime(t *testing.T) time.Duration {
 	t.Helper()
-	_, stdout, stderr, _ := call(t, "plan", "-i", lab.Path("inventory.yaml"), "--run-dir", filepath.Join(dir, "runs"))
+	_, stdout, stderr, _ := call(t, "plan", "-i", lab.Path("inventory.yaml"), "--run-dir", runDir)
 	found := regexp.MustCompile(`The\sAPI\s(?:stays\sup|is\sdown[^.]*about\s(\d+)\sseconds)`).FindStringSubmatch(stdout)
 	require.NotNil(t, found, stdout+stderr)
 	seconds, _ := strconv.Atoi(found[1]) // 0 if it stays up

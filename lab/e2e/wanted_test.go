@@ -4,7 +4,6 @@ package e2e_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -48,7 +47,7 @@ func changeNames(t *testing.T) {
 	const add, remove = "add_sans=[api.example, 192.0.2.7]", "remove_sans=[api.example]"
 	m, before := lab.Nodes[0], serials(t)
 	for set, code := range map[string]int{"add_sans=[api example]": 2, "remove_sans=[" + m.Name + "]": 1, "validity=20d": 2} {
-		got, stdout, stderr, _ := call(t, "run", "-i", lab.Path("inventory.yaml"), "--yes", "--run-dir", filepath.Join(dir, "runs"), "--set", set)
+		got, stdout, stderr, _ := call(t, "run", "-i", lab.Path("inventory.yaml"), "--yes", "--run-dir", runDir, "--set", set)
 		require.Equal(t, code, got, stdout+stderr)
 		require.Equal(t, before, serials(t))
 	}
@@ -61,7 +60,7 @@ func changeNames(t *testing.T) {
 
 	removal := succeeds(t, "--set", remove)
 	requireName(t, "api.example", "-verify_hostname", false)
-	code, stdout, stderr, _ := call(t, "rollback", removal.Run, "--yes", "--run-dir", filepath.Join(dir, "runs"))
+	code, stdout, stderr, _ := call(t, "rollback", removal.Run, "--yes", "--run-dir", runDir)
 	require.Zero(t, code, stdout+stderr)
 	requireName(t, "api.example", "-verify_hostname", true)
 }
