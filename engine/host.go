@@ -7,10 +7,9 @@ import (
 	"io"
 	"io/fs"
 	"net"
-	"strings"
 	"time"
 
-	"certbook/engine/script"
+	"certbook/internal/command"
 )
 
 // Probe is read-only access to a machine. An action's Check gets nothing else, nor does
@@ -216,13 +215,9 @@ func (c Command) String() string {
 func (c Command) Line() string {
 	words := make([]string, len(c.Argv))
 	for i, a := range c.Argv {
-		a = mask(a, c.Mask)
-		if a == "" || strings.ContainsAny(a, " \t\n'\"\\$`*?[]{}()<>|&;~#!") {
-			a = script.Quote(a)
-		}
-		words[i] = a
+		words[i] = mask(a, c.Mask)
 	}
-	return strings.Join(words, " ")
+	return command.Quote(words...)
 }
 
 // Output is what a command printed, and its exit status.

@@ -305,5 +305,6 @@ func (c Cluster) clusterWarnings() (warnings []string) {
 // timerAdvice says how to install a timer that runs the first command for a renewal, or why none is suggested.
 func (c Cluster) timerAdvice(l display.Language) string {
 	needsAttention := c.Outcome != engine.OutcomeOK || len(c.Unfinished) > 0
-	return c.readerScope().Text(l, cmp.Or(c.today().WhyNoTimer(advice.Renew, c.scope(), needsAttention), display.Message(NoTimer)))
+	why := c.procedures().WhyNoTimer(advice.Renew, c.scope(), c.today(), needsAttention)
+	return c.readerScope().Text(l, cmp.Or(why, display.Message(NoTimer)))
 }

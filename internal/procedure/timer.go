@@ -10,7 +10,7 @@ import (
 
 // WhyNoTimer decides whether a timer is suggested that runs a playbook with the flags of a scope. If so, it returns "".
 // Otherwise it says why not, and what to do. needsAttention is set after a run that has failed or is unfinished.
-func (t Today) WhyNoTimer(playbook string, scope advice.Scope, needsAttention bool) string {
+func (r Record) WhyNoTimer(playbook string, scope advice.Scope, t Today, needsAttention bool) string {
 	s := Settings(scope.SettingsFor(advice.Run(playbook)))
 	outline, err := t.Load(playbook, s)
 	toReview := s.Outdated
@@ -19,15 +19,17 @@ func (t Today) WhyNoTimer(playbook string, scope advice.Scope, needsAttention bo
 			toReview = append(without(toReview, assignment), assignment)
 		}
 	}
+	overruled, turnedOff := t.Overruled(playbook, s, Settings{}), t.turnedOff(playbook, s, outline)
+	lacked := r.Compare(playbook, s, t).Recent
 	var reason string
-	switch overruled, turnedOff := t.Overruled(playbook, s, Settings{}), t.turnedOff(playbook, s, outline); {
+	switch {
 	case len(t.Fleet) > 0:
 		reason = display.Message("it would bypass the waves of the cluster's fleet; install a timer for the fleet instead")
 	case t.Inventory == "-":
 		reason = display.Message("a timer has no standard input; save the inventory in a file")
 	case needsAttention: // The overlays may be the reason of a failure.
 		reason = display.Message("a run or a check has not succeeded; solve that first")
-	case slices.Contains(scope.Access, "-K"):
+	case slices.Contains(scope.Access, "-K") && !slices.Contains(scope.Access, "--sudo-password-file"):
 		reason = display.Message("a timer cannot ask for the password of -K; give it --sudo-password-file, or put sudo_password into the inventory's secrets")
 	case len(toReview) > 0:
 		return display.Message("This machine has no timer that renews certificates. Before you install one, check these settings "+
@@ -40,6 +42,8 @@ func (t Today) WhyNoTimer(playbook string, scope advice.Scope, needsAttention bo
 		reason = display.Message("its flags would overrule the inventory's %s; renew without those flags, or change the inventory", joined(overruled))
 	case len(turnedOff) > 0:
 		reason = display.Message("its flags would turn off the steps %s; renew without those flags, or move them to the inventory", joined(turnedOff))
+	case len(lacked) > 0:
+		reason = display.Message("it would lack these gates or hooks of recent runs: %s; list the file under overlays: in the inventory", Describe(lacked))
 	default:
 		return ""
 	}

@@ -28,10 +28,10 @@ func (a Adviser) today(ofFleet []string) procedure.Today {
 	return procedure.Today{Inventory: a.Origin.Invocation.Inventory, Fleet: ofFleet, Loader: a.Load}
 }
 
-// WhyNoTimer is [procedure.Today.WhyNoTimer] for the flags of this run.
+// WhyNoTimer is [procedure.Record.WhyNoTimer] for the flags of this run.
 func (a Adviser) WhyNoTimer(needsAttention bool) string {
 	record, _ := a.recall()
-	return a.today(record.Fleet).WhyNoTimer(a.Origin.Invocation.Identity(), a.TypedScope(), needsAttention)
+	return record.WhyNoTimer(a.Origin.Invocation.Identity(), a.TypedScope(), a.today(record.Fleet), needsAttention)
 }
 
 // present returns the procedure of this run. A run of a repair also has variables that nobody has typed.
