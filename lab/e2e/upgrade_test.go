@@ -13,7 +13,7 @@ import (
 	"certbook/lab/cluster"
 )
 
-// These scenarios show that kubeadm can go on with a cluster whose CAs Certbook has changed.
+// These scenarios show that kubeadm can go on with a cluster that Certbook has changed.
 
 var upgradable = cluster.Options{Version: cluster.UpgradableVersion, Disposable: true}
 
@@ -35,6 +35,28 @@ func TestUpgradeAfterRotation(t *testing.T) {
 	succeeds(t, "rotate-ca", "--set", "stage=drop")
 	requireUpgradesAndGrows(t)
 	requireRevoked(t, old, open)
+}
+
+// TestUpgradeAfterCustomRenewal shows what an upgrade does to a custom validity, to an added SAN and to a timer.
+func TestUpgradeAfterCustomRenewal(t *testing.T) {
+	on(t, cluster.Options{Version: cluster.UpgradableVersion, Masters: 1, Disposable: true})
+	master := lab.Nodes[0]
+	succeeds(t, "--set", "validity=1825d", "--set", "add_sans=[api.example]")
+	requireDays(t, 1825)
+	installCertbook(t, master)
+	shell(t, master, "certbook install-timer --delay 1s --set validity=1825d")
+
+	require.NoError(t, lab.Upgrade(t.Context()))
+	requireDays(t, 365)
+	requireName(t, "api.example", "-verify_hostname", true)
+	shell(t, master, "systemctl is-enabled certbook.timer && systemctl is-active certbook.timer")
+
+	before := serials(t)
+	shell(t, master, "systemctl start certbook.service || { journalctl -u certbook.service --no-pager; exit 1; }")
+	requireServed(t, before)
+	requireDays(t, 1825)
+	requireName(t, "api.example", "-verify_hostname", true)
+	requireCheckPasses(t)
 }
 
 // requireUpgradesAndGrows upgrades to the next minor version, and replaces the last master by a new one. All masters
