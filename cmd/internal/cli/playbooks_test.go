@@ -36,6 +36,9 @@ Set a variable for one command with ` + "`--set NAME=VALUE`" + `, or [keep it](.
 [` + "`ignore_window`" + `](../gates.md#if-a-change-cannot-wait) and [` + "`change_issuer`" + `](renewals.md#certificates-of-another-issuer).
 `
 
+// internalsOfRollback are variables that 'certbook rollback' computes from a run's log. Nobody types them.
+var internalsOfRollback = []string{"hashes", "resumes", "other_hosts"}
+
 // variablesPage describes renew first. For the other playbooks, it only names the variables that are the same there.
 func variablesPage(t *testing.T) string {
 	others := slices.DeleteFunc(playbooks.Names(), func(name string) bool { return name == "renew" })
@@ -49,6 +52,9 @@ func variablesPage(t *testing.T) string {
 		require.NoError(t, err)
 		var rows, shared []string
 		for _, name := range variableNames(book) {
+			if playbook == "rollback" && slices.Contains(internalsOfRollback, name) {
+				continue
+			}
 			row := variableRow(name, book)
 			if rowsOfRenew[row] || refersToRenew(name, book, renew) {
 				shared = append(shared, "`"+name+"`")
