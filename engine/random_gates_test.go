@@ -15,7 +15,7 @@ import (
 )
 
 // TestRandomRunsKeepToGates runs random plays with gates, steps with once and failing hosts. Nothing that a closed
-// gate guards, by docs/gates.md, may be changed.
+// gate guards, by docs/reference/overlays.md, may be changed.
 func TestRandomRunsKeepToGates(t *testing.T) {
 	t.Parallel()
 	fellToAnotherHost, heldBack := 0, 0
@@ -55,7 +55,7 @@ func TestRandomRunsKeepToGates(t *testing.T) {
 	require.Greater(t, min(fellToAnotherHost, heldBack), 10, "the seeds reach the cases: %d %d", fellToAnotherHost, heldBack)
 }
 
-// gatedBook is a playbook, with what follows from docs/gates.md for it.
+// gatedBook is a playbook, with what follows from docs/reference/overlays.md for it.
 type gatedBook struct {
 	text    string
 	guarded []string // "m1/k2": a closed gate in a play guards the step with that key on that host.

@@ -29,7 +29,7 @@ func closedWindow(t *testing.T) []string {
 	return []string{"-f", windowExample, "-f", file}
 }
 
-// TestWindowDoesNotGuardAKubeconfigAlone shows the exception in docs/gates.md.
+// TestWindowDoesNotGuardAKubeconfigAlone shows the exception in docs/reference/overlays.md.
 func TestWindowDoesNotGuardAKubeconfigAlone(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewCustomized(t)
