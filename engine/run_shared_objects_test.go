@@ -74,11 +74,20 @@ func (o *sharedObject) compile(t *testing.T, plays string) *engine.Plan {
 }
 
 func TestFailedBatchUndoesASharedObjectInOrder(t *testing.T) {
+	const playbook = `plays:
+- name: p
+  hosts: all
+  serial: all
+  steps:
+  - {id: shared, action: append}
+  - {id: own, action: put, with: {key: own}} # The last change of a host is not the shared one.
+  - {id: fails, action: look, with: {key: bad}}
+`
 	for range 20 { // The hosts write in another order each time.
 		var object sharedObject
 		w := newWorld()
 		w.keys["m2/bad"] = "bad"
-		plan := object.compile(t, "plays: [{name: p, hosts: all, serial: all, steps: [{id: a, action: append}, {id: z, action: look, with: {key: bad}}]}]")
+		plan := object.compile(t, playbook)
 		rep := w.runner().Run(t.Context(), plan, engine.Origin{})
 		require.Equal(t, engine.OutcomeReverted, rep.Outcome, rep.Err)
 		require.Empty(t, object.writers)
