@@ -58,3 +58,24 @@ func TestCAOfEtcdUnits(t *testing.T) {
 	host.Must(t, "kubectl --kubeconfig /etc/kubernetes/admin.conf create configmap after-the-rotation")
 	host.Must(t, "certbook check")
 }
+
+// TestRenewalOfEtcdUnits runs systemd-etcd under real members of etcd and a real API server. The CA is due as well, so
+// they all must restart.
+func TestRenewalOfEtcdUnits(t *testing.T) {
+	host := startWithEtcdUnits(t)
+	const lasts = "openssl x509 -checkend 31000000"
+	servedAt := func(port string) string {
+		return "openssl s_client -connect 127.0.0.1:" + port + " </dev/null | "
+	}
+	require.Contains(t, host.Run(t, servedAt("2379")+lasts).Stdout, "will expire")
+
+	host.Must(t, "certbook run systemd-etcd --yes")
+	for _, name := range []string{"ca", "member-m1", "admin-m1", "node-m1"} {
+		host.Must(t, lasts+" -in "+kubesprayDir+name+".pem")
+	}
+	for _, port := range []string{"2379", "2383"} {
+		host.Must(t, servedAt(port)+lasts)
+	}
+	host.Must(t, "kubectl --kubeconfig /etc/kubernetes/admin.conf create configmap after-the-renewal")
+	host.Must(t, "certbook check")
+}

@@ -3,6 +3,7 @@
 package cas_test
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -15,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These quick tests extend and rotate the CAs of a sandbox once, and let openssl judge the result.
+// These tests run each playbook for CAs and keys once on a sandbox, and let openssl judge the result.
 
 // savedCopy copies a file, so that it can be compared with its successor.
 func savedCopy(t *testing.T, name string) string {
@@ -69,6 +70,43 @@ func TestRotatedCAReplacesTheOldOne(t *testing.T) {
 	for _, master := range clitest.SandboxMasters {
 		require.False(t, clitest.OpenSSLAccepts(t, s.PKI(master, "ca.crt"), oldLeaf, 0), "%s no longer trusts the old CA", master)
 		require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m1", "ca.crt"), s.PKI(master, "apiserver.crt"), 0), master)
+	}
+	require.Contains(t, s.Ends(0, "check"), "are valid and in use")
+}
+
+func TestRestoredCAIsThatOfTheOtherMasters(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+	before := s.KubernetesFiles()
+	require.NoError(t, os.Truncate(s.PKI("m2", "etcd/ca.crt"), 100))
+
+	s.Ends(0, "run", "restore-ca", "--yes")
+	require.Equal(t, before, s.KubernetesFiles())
+	require.Contains(t, s.Ends(0, "check"), "are valid and in use")
+}
+
+func TestRotatedSAKeyReplacesTheOldOne(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+	signingKey := func(master string) string {
+		return askOpenSSL(t, "pkey", "-pubout", "-in", s.PKI(master, "sa.key"))
+	}
+	trustedKeys := func(master string) []string {
+		return blocks(nodetest.Text(t, s.PKI(master, "sa.pub")))
+	}
+	oldKey := signingKey("m1")
+
+	s.Ends(clitest.AttentionCode, "run", "rotate-sa-key", "--yes")
+	newKey := signingKey("m1")
+	require.NotEqual(t, oldKey, newKey)
+	for _, master := range clitest.SandboxMasters {
+		require.ElementsMatch(t, []string{oldKey, newKey}, trustedKeys(master), master)
+	}
+
+	s.Ends(0, "run", "rotate-sa-key", "--yes", "--set", "stage=drop")
+	for _, master := range clitest.SandboxMasters {
+		require.Equal(t, newKey, signingKey(master), master)
+		require.Equal(t, []string{newKey}, trustedKeys(master), master)
 	}
 	require.Contains(t, s.Ends(0, "check"), "are valid and in use")
 }
