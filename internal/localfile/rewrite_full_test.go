@@ -34,3 +34,14 @@ func TestColleagueDoesNotTakeAFileFromItsOwner(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "short", string(text))
 }
+
+// TestRootDoesNotTakeAFileFromItsOwner is here because CI runs the quick tests without root.
+func TestRootDoesNotTakeAFileFromItsOwner(t *testing.T) {
+	hosttest.Needs(t, "root")
+	file := oldFile(t, 0o600)
+	require.NoError(t, os.Chown(file, otherUser, otherGroup))
+	require.NoError(t, Rewrite(file, []byte("new")))
+	requireText(t, file, "new")
+	require.EqualValues(t, otherUser, statOf(t, file).Uid)
+	require.EqualValues(t, otherGroup, statOf(t, file).Gid)
+}
