@@ -80,13 +80,13 @@ func TestSilentWorker(t *testing.T) {
 	code, said, stderr, _ = call(t, "check", "-i", inventory)
 	const expired = 4 // Only check has an exit code for that.
 	require.Equal(t, expired, code, said+stderr)
-	require.Contains(t, said, "the worker "+w.Name)
+	require.Contains(t, said, w.Host+": kubelet-client has expired")
 	require.Contains(t, said, advice+"\n")
 
 	runs := t.TempDir()
 	code, said, stderr, _ = call(t, "run", "--unattended", "--run-dir", runs, "-i", inventory)
 	require.Equal(t, attention, code, said+stderr)
-	require.Contains(t, said+stderr, "the worker "+w.Name)
+	require.Contains(t, said+stderr, w.Host+": kubelet-client has expired")
 	require.Contains(t, said+stderr, advice+" --run-dir "+runs+"\n")
 
 	paste(t, 0, advice)
