@@ -225,11 +225,11 @@ func (f *foresight) resolve(ctx context.Context, s *stepRun, exprs ...*language.
 			if !slices.Contains(e.Steps, other.step.documentID) {
 				continue
 			}
-			if other.step.On != "" { // The forecast does not know what it would find on that machine.
-				return errUnknown
-			}
 			if err := f.check(ctx, other); err != nil {
 				return err
+			}
+			if other.step.On != "" && f.result(other).status != StatusSkipped { // The forecast does not know what it would find there.
+				return errUnknown
 			}
 		}
 		if s.dependsOnPending(e) != "" {
