@@ -185,3 +185,21 @@ func (v stepView) MayFollow(ctx context.Context, like Action, outputs any) (acti
 	}
 	return actions, complete
 }
+
+func (v stepView) MayChangeOtherwise(ctx context.Context, outputs any, actions ...string) bool {
+	s := v.s.source()
+	f := s.newForesight(s.laterSteps())
+	defer f.forget()
+	f.assume(s, &stepResult{status: StatusOK, outputs: outputs})
+	for _, later := range f.later {
+		effect := later.bound().effect
+		onlyWaits := effect == Waits && !later.step.isCommand() // A command that is called harmless may still restart something.
+		if effect == Reads || onlyWaits || slices.Contains(actions, later.step.Action) {
+			continue
+		}
+		if runs, err := f.wouldRun(ctx, later); err != nil || runs {
+			return true
+		}
+	}
+	return false
+}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/basic"
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
@@ -54,7 +53,7 @@ type work struct {
 	External     []string `expr:"external" doc:"certificates that are due and must be signed elsewhere" json:"external"`
 	CannotWait   bool     `expr:"cannot_wait" doc:"whether a locally renewable certificate is damaged or expires before the external ones, none of which has stopped a component" json:"cannot_wait"`
 	Damaged      bool     `expr:"damaged" doc:"whether a component needs a certificate that is missing, damaged or not accepted" json:"damaged"`
-	MayStopEtcd  bool     `expr:"may_stop_etcd" doc:"on a host of an external etcd: whether a later step may run a command or restart a service" json:"may_stop_etcd,omitempty"`
+	MayStopEtcd  bool     `expr:"may_stop_etcd" doc:"on a host of an external etcd: whether a later step that is no part of a renewal may change the host" json:"may_stop_etcd,omitempty"`
 
 	Summary pki.Work `expr:"summary" doc:"for compare-masters" json:"summary,omitzero"`
 }
@@ -171,12 +170,10 @@ func (a *findWork) wouldRestart(ctx context.Context, p engine.Probe, layout kube
 	return !complete || wouldChange(ctx, p, containers) || wouldChange(ctx, p, kubelets) || wouldChange(ctx, p, servers)
 }
 
-// mayStopEtcd reports whether a site's own step may restart the member on an etcd host, with a command or as a service.
+// mayStopEtcd reports whether a site's own step may restart the member on an etcd host. Even a new manifest does that.
+// WillChange already tells what the named actions would do.
 func mayStopEtcd(ctx context.Context, p engine.Probe, soFar work) bool {
-	commands, areCommandsKnown := later[*basic.RunCommand](ctx, p, soFar)
-	commands = slices.DeleteFunc(commands, func(step *basic.RunCommand) bool { return step.ReadOnly || step.Harmless })
-	services, areServicesKnown := later[*restart.RestartService](ctx, p, soFar)
-	return !areCommandsKnown || !areServicesKnown || len(commands)+len(services) > 0
+	return inrun.Of(p).MayChangeOtherwise(ctx, soFar, "backup-dir", "renew-certs", "restart-container", "sign-certs")
 }
 
 // ownRestart returns the restart that the arguments of this step describe.

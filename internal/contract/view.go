@@ -78,6 +78,10 @@ type View[Probe, Action, Change any] interface {
 	// conditions and arguments see outputs as those of the present step. complete is false if the arguments of such a
 	// step are not known yet.
 	MayFollow(ctx context.Context, like Action, outputs any) (actions []Action, complete bool)
+
+	// MayChangeOtherwise reports whether a later step with another action than the named ones may change something,
+	// or run a command that does more than read. outputs is as for MayFollow.
+	MayChangeOtherwise(ctx context.Context, outputs any, actions ...string) bool
 }
 
 // Past is what the attempts that a run resumes have done on a host. It names steps as engine.Workspace does.
@@ -153,6 +157,9 @@ func (Outside[_, Action, _]) SureToFollow() []Action { return nil }
 
 // ActionNamed implements [View].
 func (Outside[_, Action, _]) ActionNamed(string) (none Action) { return none }
+
+// MayChangeOtherwise implements [View].
+func (Outside[_, _, _]) MayChangeOtherwise(context.Context, any, ...string) bool { return false }
 
 // MayFollow implements [View].
 func (Outside[_, Action, _]) MayFollow(context.Context, Action, any) ([]Action, bool) {

@@ -249,8 +249,14 @@ func TestGatesHoldWhileAMemberHasExpired(t *testing.T) {
 
 	// A site's own restart of an idle member must wait at the gate, which the sandbox never passes.
 	restart := filepath.Join(s.Dir, "restart.yaml")
-	nodetest.Put(t, restart, "{version: 1, steps: [{id: etcd_gate, retry: {attempts: 1}}], "+
-		"insert: [{after: restart_etcd, steps: [{id: ours, action: run-command, with: {argv: ['true']}}]}]}", 0o600)
-	_, _, stderr = clitest.Certbook(t, "run", "external-etcd", "--yes", "-f", restart, "-i", s.Inventory, "--run-dir", s.Runs)
-	require.Contains(t, stderr, "m2: etcd_gate: ")
+	for _, step := range []string{
+		"action: run-command, with: {argv: ['true']}",
+		"action: run-command, with: {argv: ['true'], harmless: true}",
+		"action: write-file, with: {dest: /etc/kubernetes/manifests/etcd.yaml, text: new}",
+	} {
+		nodetest.Put(t, restart, "{version: 1, steps: [{id: etcd_gate, retry: {attempts: 1}}], "+
+			"insert: [{after: restart_etcd, steps: [{id: ours, "+step+"}]}]}", 0o600)
+		_, _, stderr = clitest.Certbook(t, "run", "external-etcd", "--yes", "-f", restart, "-i", s.Inventory, "--run-dir", s.Runs)
+		require.Contains(t, stderr, "m2: etcd_gate: ", step)
+	}
 }
