@@ -37,7 +37,29 @@ func (b *builder) scope(host PlannedHost) language.Scope {
 	if placed := b.placed[b.stepID]; placed != nil {
 		scope.Place = placed.Opener
 		scope.PlacedIDs = placed.IDs
+		if len(placed.Later) > 0 {
+			scope = withSteps(scope, b.typesOfSteps(placed.Later))
+		}
 	}
+	return scope
+}
+
+// typesOfSteps returns the types of the results of some steps, by their IDs.
+func (b *builder) typesOfSteps(ids []string) types.Map {
+	all := b.allHostsType[types.Extra].(types.Map)["steps"].(types.Map)
+	some := types.Map{}
+	for _, id := range ids {
+		some[id] = all[id]
+	}
+	return some
+}
+
+// withSteps returns a scope in which the results of some more steps can be read.
+func withSteps(scope language.Scope, more types.Map) language.Scope {
+	steps := maps.Clone(scope.Types["steps"].(types.Map))
+	maps.Copy(steps, more)
+	scope.Types = maps.Clone(scope.Types)
+	scope.Types["steps"] = steps
 	return scope
 }
 

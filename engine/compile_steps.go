@@ -179,19 +179,11 @@ func (b *builder) newBoundStep(step *PlannedStep, written schema.Step, host Plan
 		bound.whenOrNil = b.compileExpression(written.When.Value, written.When.At, scope)
 	}
 	if written.Retry != nil && written.Retry.Until != nil {
-		bound.until = b.compileCondition(*written.Retry.Until, b.withOwnResult(scope, written.ID.Value, step.spec))
+		own := types.Map{written.ID.Value: language.StepTypes(step.spec.Outputs)} // Only until may read the result of its own step.
+		bound.until = b.compileCondition(*written.Retry.Until, withSteps(scope, own))
 	}
 	b.checkArguments(step, written.Action.Pos, host, scope, bound)
 	return bound
-}
-
-// withOwnResult returns the scope of until, which is the only expression that may read the result of its own step.
-func (b *builder) withOwnResult(scope language.Scope, id string, spec Spec) language.Scope {
-	steps := maps.Clone(b.earlierSteps)
-	steps[id] = language.StepTypes(spec.Outputs)
-	scope.Types = maps.Clone(scope.Types)
-	scope.Types["steps"] = steps
-	return scope
 }
 
 // sharedStep is a step that was bound to one host, and that other hosts may use as well. They can if the

@@ -79,6 +79,32 @@ func TestPlacesRunOnlyWhereSomethingChanges(t *testing.T) {
 	require.Empty(t, did)
 }
 
+func TestHookReadsWhatItsLastCopyCanRead(t *testing.T) {
+	compileWith := func(place, when string) (*engine.Plan, error) {
+		text := fmt.Appendf(nil, `{version: 1, insert: [{at: %s, steps: [{id: tell, action: command, when: '%s', `+
+			`with: {key: "${change.stage}", harmless: true}}]}]}`, place, when)
+		overlay, err := schema.ParseOverlay(&schema.Source{Name: "site.yaml", Data: text})
+		require.NoError(t, err)
+		c := compiler(t, twoStages)
+		c.Overlays = []*schema.Overlay{overlay}
+		return c.Compile()
+	}
+	for when, want := range map[string]string{
+		"steps.c.changed": "m1 set c, m1 say two",
+		"steps.c.skipped": "m1 set b, m1 say one, m2 set a, m2 set b, m2 say one, m3 set a, m3 set b, m3 say one, m1 set c",
+	} {
+		plan, err := compileWith(schema.AlwaysAfterHost, when)
+		require.NoError(t, err)
+		w := newWorld()
+		require.NoError(t, w.runner().Run(t.Context(), plan, engine.Origin{}).Err)
+		require.True(t, strings.HasSuffix(w.did(), want), w.did())
+		require.Equal(t, strings.Count(want, "say"), strings.Count(w.did(), "say"), w.did())
+	}
+
+	_, err := compileWith(schema.BeforeHost, "steps.c.changed")
+	require.ErrorContains(t, err, `step "c" has no result yet`)
+}
+
 func TestPlacesAfterAFailure(t *testing.T) {
 	w := newWorld()
 	w.fail["m2 set b"] = -1

@@ -198,7 +198,11 @@ func (s *stepRun) values(exprs ...*language.Expression) map[string]any {
 	hosts, list, steps := map[string]any{}, []any{}, map[string]any{}
 	for _, e := range exprs {
 		for _, id := range e.Steps {
-			steps[id] = stepValues(s.specs[id], s.result(s.h.name, id))
+			result := s.result(s.h.name, id)
+			if s.step.placed != nil && slices.Contains(s.step.placed.Later, id) {
+				result = &stepResult{status: StatusSkipped}
+			}
+			steps[id] = stepValues(s.specs[id], result)
 		}
 	}
 	if slices.ContainsFunc(exprs, func(e *language.Expression) bool { return e.AnyStep }) {

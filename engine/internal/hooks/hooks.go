@@ -32,6 +32,10 @@ type Step struct {
 	IDs    map[string]string // the ID in the plan of each step at a place so far, by its ID in the overlay
 	When   *schema.Text      // the condition that the overlay has given the step; may be nil
 
+	// Later has the IDs of the playbook's steps between this copy of a step and the last one, if several plays declare
+	// its place. The step may read them, because its author need not know each of those plays. They count as skipped.
+	Later []string
+
 	// The remaining fields are only set for an opener.
 	Watched   map[string]bool // the IDs of the steps whose changes make the place active
 	Earlier   string          // the ID of the opener on whose outputs this one builds, or ""
@@ -181,17 +185,44 @@ func (e *expander) expand(play int, place schema.Place) []schema.Step {
 	opener := e.newOpenerStep(play, place, place.Name)
 	steps = append(steps, opener)
 
+	later := e.stepsUntilLastCopy(play, place)
 	e.ids = maps.Clone(e.ids) // The steps at earlier places must not see the IDs of this one.
 	for _, step := range slices.Concat(windows, inserted) {
 		isEarlyWindow := !slices.ContainsFunc(inserted, hasID(step.ID.Value))
 		hasOtherCopies := isEarlyWindow || e.isRepeated(place.Name)
 		id := e.newID(play, step.ID.Value, hasOtherCopies)
 		e.ids[step.ID.Value] = id
-		e.placed[id] = &Step{Place: place.Name, Opener: opener.ID.Value, IDs: e.ids, When: step.When}
+		e.placed[id] = &Step{Place: place.Name, Opener: opener.ID.Value, IDs: e.ids, When: step.When, Later: later}
 		step.ID.Value = id
 		steps = append(steps, e.adaptToPlace(step, place.Name))
 	}
 	return steps
+}
+
+// stepsUntilLastCopy returns the IDs of the steps from a place to the last one with the same name. play is the index of
+// its play.
+func (e *expander) stepsUntilLastCopy(play int, place schema.Place) (ids []string) {
+	var all []schema.Step
+	var from, to int
+	for i, other := range e.book.Plays {
+		for _, same := range other.Places {
+			if same.Name != place.Name || i < play {
+				continue
+			}
+			to = len(all) + insertionIndex(other.Steps, same)
+			if same.RunsAfterFailure() {
+				to = len(all) + len(other.Steps) + insertionIndex(other.Finally, same)
+			}
+			if i == play {
+				from = to
+			}
+		}
+		all = slices.Concat(all, other.Steps, other.Finally)
+	}
+	for _, step := range all[from:to] {
+		ids = append(ids, step.ID.Value)
+	}
+	return ids
 }
 
 // adaptToPlace returns a step of an overlay as it runs at a place.
