@@ -12,6 +12,7 @@ import (
 	"certbook/actions/status/internal/news"
 	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
+	"certbook/internal/command"
 	"certbook/schema/display"
 )
 
@@ -38,6 +39,9 @@ func merge(known, seen Cluster, follows bool) Cluster {
 	remembersRun := !seen.memory.Site.AsOf.IsZero()
 	if seen.ByCheck && !remembersRun { // A check knows nothing of maintenance windows.
 		c.Postponed = union(known.Postponed, seen.Postponed...)
+	}
+	if seen.ByCheck { // A check cannot be given a signing key, so it must not make the status forget one.
+		c.memory.Access = command.New(seen.memory.Access...).Filled(command.New(known.memory.Access...).NotFor("check")).Words()
 	}
 	c.Faults = union(known.faultsAfter(seen), seen.Faults...)
 	if !remembersRun {

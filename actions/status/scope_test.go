@@ -46,3 +46,13 @@ func TestStatusKeepsTheFlagsOfTheLastCommand(t *testing.T) {
 	assert.Equal(t, scope.Access, c.memory.Access)
 	assert.Equal(t, "!m3", c.memory.Without)
 }
+
+func TestCheckReplacesTheLoginAndKeepsTheSigningKey(t *testing.T) {
+	known, check := Cluster{}, Cluster{ByCheck: true}
+	known.memory.Access = []string{"--ssh-config", "/old", "--sign-key", "/key", "--copy-checkpoint"}
+	check.memory.Access = []string{"-K"}
+	assert.Equal(t, []string{"-K", "--sign-key", "/key", "--copy-checkpoint"}, merge(known, check, true).memory.Access)
+
+	run := Cluster{}
+	assert.Empty(t, merge(known, run, true).memory.Access, "the user has run without the key")
+}

@@ -88,6 +88,11 @@ func (l Line) For(verb string, least Lifetime) Line {
 	})
 }
 
+// NotFor keeps the flags that a command does not take over.
+func (l Line) NotFor(verb string) Line {
+	return l.dropping(func(a arg) bool { return Table[a.flag].isTakenBy(verb) })
+}
+
 // Repeating appends the flags that the command lacks, and takes over from an earlier one.
 func (l Line) Repeating(earlier Line, least Lifetime) Line {
 	words := l.Words()

@@ -172,5 +172,7 @@ func (j *fleetJob) undoHaltCommand(doc *fleetview.FleetDocument) string {
 	if !ok {
 		return ""
 	}
-	return j.rollbackCommand(file, id)
+	// 'fleet status' takes no login and no signing key, so they come from the command of the rollout.
+	access, _ := command.Parse(doc.Rollout.Command).Without("run-dir").Cut(command.Always)
+	return command.Parse(j.rollbackCommand(file, id)).Repeating(access, command.Always).String()
 }
