@@ -37,7 +37,11 @@ func Overruling(label string, names []string) string {
 
 // WithOldSteps introduces the old command to a run that lacks its steps. It names the steps that it lacks itself.
 func (c Comparison) WithOldSteps() string {
-	text, lacked := display.Message("to run with those steps"), without([]string{Describe(c.Recent)}, "")
+	text := display.Message("to run with those steps")
+	var lacked []string
+	if len(c.Recent) > 0 {
+		text, lacked = display.Message("to run with the steps of the last run"), []string{Describe(c.Recent)}
+	}
 	if slices.ContainsFunc(c.ofToday, func(d difference) bool { return d.kind == addsStep }) {
 		lacked = append(lacked, c.describe(c.Today, c.Old, c.ofToday)...)
 	}

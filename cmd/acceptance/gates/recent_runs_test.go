@@ -69,6 +69,26 @@ func TestHeldBackRolloutForgetsNoHook(t *testing.T) {
 	s.says(3, "fleet run fleet.yaml ours.yaml --yes -f freeze.yaml --restart")
 	plan := s.says(0, "fleet plan fleet.yaml ours.yaml")
 	require.Regexp(t, lackingRecent+`.*drain \(\S+hook.yaml\)`, plan)
-	require.Contains(t, plan, "to run with those steps, but without drain (")
+	require.Contains(t, plan, "to run with the steps of the last run, but without drain (")
 	require.Regexp(t, lackingRecent+`.*drain`, s.says(0, planOurs), "a command for one cluster knows its fleet")
+}
+
+func TestAdviceAfterAnUndoneCanaryIsForTheWholeFleet(t *testing.T) {
+	s := siteWithFiles(t)
+	s.write("fleet.yaml", strings.Replace(fleet, ", overlays: [gate.yaml]", "", 1))
+	_, said := s.run("fleet run fleet.yaml ours.yaml --yes -f hook.yaml -f fail.yaml")
+	s.says(0, "rollback --yes --run-dir runs/fleets/fleet/clusters/canary "+runID.FindString(said))
+
+	plan := s.says(0, "fleet plan fleet.yaml ours.yaml")
+	require.Regexp(t, `certbook fleet run fleet.yaml \S+ours.yaml -f \S+hook.yaml`, plan)
+	require.NotContains(t, plan, "--limit")
+}
+
+func TestTimerOfAFleetIsOfferedNoRunOfOneCluster(t *testing.T) {
+	s := siteWithFiles(t)
+	s.says(3, "fleet run fleet.yaml ours.yaml --yes -f freeze.yaml")
+
+	said := s.says(0, "install-timer fleet.yaml ./ours.yaml --print")
+	require.Regexp(t, `canary: to run with those steps, roll out: .*-f \S+freeze.yaml`, said)
+	require.NotContains(t, said, "certbook run")
 }

@@ -217,7 +217,7 @@ func (j *fleetJob) rehearse(ctx context.Context) error {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
 	var windows timerWindows
-	j.Compiled = func(_ *launch.Job, plan *engine.Plan) { windows.add(plan) }
+	j.Compiled = func(_ string, _ *launch.Job, plan *engine.Plan) { windows.add(plan) }
 	if err := j.Examine(ctx, j.playbook, nil); err != nil {
 		return err
 	}
@@ -319,7 +319,7 @@ func lintFleets(ctx context.Context, std streams, docs documents, args []string)
 		for i := 0; err == nil && i < len(books); i++ {
 			c := standalone.Controller{Runner: fleet.Runner{Fleet: f}, Options: newJob(std, docs, options{}).settings, Forks: 4}
 			unused := map[string]bool{} // Clusters share their overlays.
-			c.Compiled = func(job *launch.Job, plan *engine.Plan) {
+			c.Compiled = func(_ string, job *launch.Job, plan *engine.Plan) {
 				for _, note := range job.Unused(plan) {
 					unused[note.Line()] = true
 				}
@@ -352,10 +352,19 @@ func checkFleetTimer(cmd *cobra.Command, std streams, docs documents, opt option
 	if err := j.open(args); err != nil {
 		return err
 	}
-	j.Compiled = func(job *launch.Job, plan *engine.Plan) {
+	j.Options.Fleet = j.Fleet.Name // Otherwise the advice would be a command for one cluster, which bypasses the waves.
+	j.Compiled = func(cluster string, job *launch.Job, plan *engine.Plan) {
 		windows.add(plan)
 		warnings, notes := job.Differences()
-		printDifferences(std, warnings, notes)
+		printDifferences(std, aboutCluster(cluster, warnings), aboutCluster(cluster, notes))
 	}
 	return j.examine(cmd.Context(), j.playbook, func(file string) error { return trusted(file, "/etc/certbook") })
+}
+
+// aboutCluster puts the name of a cluster before each message.
+func aboutCluster(name string, messages []string) (named []string) {
+	for _, message := range messages {
+		named = append(named, display.Message("%s: %s", name, message))
+	}
+	return named
 }

@@ -33,8 +33,8 @@ type Controller struct {
 	Limited bool           // the fleet has only some clusters of its document
 	Site    string         // the only one whose clusters have their runs here, or [fleet.AllSites]
 
-	// Compiled gets the job and the plan of each cluster that Examine compiles, one at a time. It may be nil.
-	Compiled func(*launch.Job, *engine.Plan)
+	// Compiled gets the name, the job and the plan of each cluster that Examine compiles, one at a time. It may be nil.
+	Compiled func(string, *launch.Job, *engine.Plan)
 
 	lacking  map[string][]string // Examine finds for each cluster the assignments that are meant for others.
 	playbook string              // Examine has compiled this one. It is "" before that.
@@ -114,11 +114,11 @@ func (c *Controller) Examine(ctx context.Context, playbook string, trust func(fi
 	c.playbook = playbook
 	c.assignVariables(ctx, playbook, cache)
 	var turn sync.Mutex
-	compiled := func(job *launch.Job, plan *engine.Plan) {
+	compiled := func(cluster string, job *launch.Job, plan *engine.Plan) {
 		turn.Lock()
 		defer turn.Unlock()
 		if c.Compiled != nil {
-			c.Compiled(job, plan)
+			c.Compiled(cluster, job, plan)
 		}
 	}
 	c.each(ctx, c.Fleet.Clusters, func(i int, cluster work.Cluster) {
@@ -145,7 +145,7 @@ func (c *Controller) Examine(ctx context.Context, playbook string, trust func(fi
 
 // examine compiles the documents of a cluster, and returns where its masters are.
 func examine(
-	ctx context.Context, of work.Cluster, playbook string, trust func(string) error, compiled func(*launch.Job, *engine.Plan),
+	ctx context.Context, of work.Cluster, playbook string, trust func(string) error, compiled func(string, *launch.Job, *engine.Plan),
 ) (masters []string, err error) {
 	of.Lint, of.Terse, of.AnyVariables = true, true, playbook == "check"
 	cluster := launch.New(of.Options)
@@ -157,7 +157,7 @@ func examine(
 	if err != nil {
 		return nil, err
 	}
-	compiled(job, plan)
+	compiled(of.Name, job, plan)
 	inv, _ := cluster.Inventory(ctx) // the plan is made of it
 	files := slices.Clone(inv.Files)
 	for name := range plan.Documents {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/status"
@@ -110,11 +111,15 @@ func (c *Controller) Rollouts(playbook string, typed advice.Settings, names []st
 	return rollouts
 }
 
-// merged adds the cluster of a rollout to the one that has the same commands, or else appends it.
+// merged adds the cluster of a rollout to the one that has the same commands, or else appends it. Different notes are
+// no reason for two rollouts, one of which would skip the canary.
 func merged(rollouts []Rollout, more Rollout) []Rollout {
 	for i, r := range rollouts {
 		if haveSameCommands(r.Choice, more.Choice) {
 			rollouts[i].Clusters, rollouts[i].overruled = append(r.Clusters, more.Clusters...), append(r.overruled, more.overruled...)
+			if !strings.Contains(r.Note, more.Note) {
+				rollouts[i].Note = strings.TrimPrefix(r.Note+"; "+more.Note, "; ")
+			}
 			rollouts[i].lender, rollouts[i].borrowers = cmp.Or(r.lender, more.lender), append(r.borrowers, more.borrowers...)
 			return rollouts
 		}
@@ -196,5 +201,5 @@ func (c *Controller) invocationFor(of fleet.Cluster) *engine.Invocation {
 // haveSameCommands reports whether one rollout serves two clusters. The old one may have reached them on different days.
 func haveSameCommands(a, b advice.Choice) bool {
 	parts := func(s advice.Settings) []string { return procedure.Settings(s).Parts() }
-	return slices.Equal(parts(a.First), parts(b.First)) && slices.Equal(parts(a.Second), parts(b.Second)) && a.Note == b.Note
+	return slices.Equal(parts(a.First), parts(b.First)) && slices.Equal(parts(a.Second), parts(b.Second))
 }
