@@ -194,7 +194,8 @@ func (v stepView) MayChangeOtherwise(ctx context.Context, outputs any, actions .
 	for _, later := range f.later {
 		effect := later.bound().effect
 		onlyWaits := effect == Waits && !later.step.isCommand() // A command that is called harmless may still restart something.
-		if effect == Reads || onlyWaits || slices.Contains(actions, later.step.Action) {
+		isExpected := slices.Contains(actions, later.step.Action) && !later.isFromOverlay(later.step)
+		if effect == Reads || onlyWaits || isExpected {
 			continue
 		}
 		if runs, err := f.wouldRun(ctx, later); err != nil || runs {

@@ -171,7 +171,7 @@ func (a *findWork) wouldRestart(ctx context.Context, p engine.Probe, layout kube
 }
 
 // mayStopEtcd reports whether a site's own step may restart the member on an etcd host. Even a new manifest does that.
-// WillChange already tells what the named actions would do.
+// WillChange already tells what the playbook would do with the named actions.
 func mayStopEtcd(ctx context.Context, p engine.Probe, soFar work) bool {
 	return inrun.Of(p).MayChangeOtherwise(ctx, soFar, "backup-dir", "renew-certs", "restart-container", "sign-certs")
 }

@@ -79,8 +79,8 @@ type View[Probe, Action, Change any] interface {
 	// step are not known yet.
 	MayFollow(ctx context.Context, like Action, outputs any) (actions []Action, complete bool)
 
-	// MayChangeOtherwise reports whether a later step with another action than the named ones may change something,
-	// or run a command that does more than read. outputs is as for MayFollow.
+	// MayChangeOtherwise reports whether a later step may change something, or run a command that does more than read.
+	// Steps with the named actions only count if an overlay has inserted them. outputs is as for MayFollow.
 	MayChangeOtherwise(ctx context.Context, outputs any, actions ...string) bool
 }
 

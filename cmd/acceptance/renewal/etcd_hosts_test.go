@@ -253,6 +253,7 @@ func TestGatesHoldWhileAMemberHasExpired(t *testing.T) {
 		"action: run-command, with: {argv: ['true']}",
 		"action: run-command, with: {argv: ['true'], harmless: true}",
 		"action: write-file, with: {dest: /etc/kubernetes/manifests/etcd.yaml, text: new}",
+		"action: backup-dir, with: {src: /etc/kubernetes/manifests, dest: /var/backups/ours}", // It wakes the hooks.
 	} {
 		nodetest.Put(t, restart, "{version: 1, steps: [{id: etcd_gate, retry: {attempts: 1}}], "+
 			"insert: [{after: restart_etcd, steps: [{id: ours, "+step+"}]}]}", 0o600)
