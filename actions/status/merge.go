@@ -25,6 +25,9 @@ func merge(known, seen Cluster, follows bool) Cluster {
 	if !mayDropName && lacksName && !known.hasGeneratedName() {
 		seen.Given, seen.memory.NameFromFlag = known.Given, known.memory.NameFromFlag
 	}
+	if seen.ByCheck { // A check cannot be given a signing key, so it must not make the status forget one.
+		seen.memory.Access = command.New(seen.memory.Access...).Filled(command.New(known.memory.Access...).NotFor("check")).Words()
+	}
 	if follows {
 		known = known.withInventoryOf(seen)
 	} else {
@@ -39,9 +42,6 @@ func merge(known, seen Cluster, follows bool) Cluster {
 	remembersRun := !seen.memory.Site.AsOf.IsZero()
 	if seen.ByCheck && !remembersRun { // A check knows nothing of maintenance windows.
 		c.Postponed = union(known.Postponed, seen.Postponed...)
-	}
-	if seen.ByCheck { // A check cannot be given a signing key, so it must not make the status forget one.
-		c.memory.Access = command.New(seen.memory.Access...).Filled(command.New(known.memory.Access...).NotFor("check")).Words()
 	}
 	c.Faults = union(known.faultsAfter(seen), seen.Faults...)
 	if !remembersRun {

@@ -53,6 +53,9 @@ func TestCheckReplacesTheLoginAndKeepsTheSigningKey(t *testing.T) {
 	check.memory.Access = []string{"-K"}
 	assert.Equal(t, []string{"-K", "--sign-key", "/key", "--copy-checkpoint"}, merge(known, check, true).memory.Access)
 
+	check.Inventory = "/copy.yaml"
+	assert.Contains(t, merge(known, check, true).memory.Access, "/key", "the check has had another inventory")
+
 	run := Cluster{}
 	assert.Empty(t, merge(known, run, true).memory.Access, "the user has run without the key")
 }
