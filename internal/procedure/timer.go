@@ -37,7 +37,7 @@ func (r Record) WhyNoTimer(playbook string, scope advice.Scope, t Today, needsAt
 	case err != nil && t.Loader != nil:
 		reason = display.Message("its documents have an error; find it with 'certbook plan'")
 	case outline.AlwaysRenews() || outline.HasForcingStep:
-		reason = display.Message("it would renew every night; set force to false in variables and steps, and renew_before to less than the validity")
+		reason = display.Message("it would renew every night; set force to false in variables and steps, and renew_before to less than the validity and less than a year")
 	case len(overruled) > 0:
 		reason = display.Message("its flags would overrule the inventory's %s; renew without those flags, or change the inventory", joined(overruled))
 	case len(turnedOff) > 0:
