@@ -81,3 +81,26 @@ func TestOutageThatBeganEarlierHasNoLength(t *testing.T) {
 		})
 	}
 }
+
+// TestLostLeaseDoesNotFailTheRestart has a component that exits just after the step has found it running.
+func TestLostLeaseDoesNotFailTheRestart(t *testing.T) {
+	for component, holdsLease := range map[string]bool{kube.Scheduler: true, kube.ControllerManager: true, kube.Etcd: false} {
+		synctest.Test(t, func(t *testing.T) {
+			n := &busyKubelet{FakeNode: nodetest.NewNode(t, "crictl"), component: component}
+			n.RenewFiles("pki/apiserver-etcd-client.crt")
+			a := restart("auto")
+			a.All = true
+			require.NoError(t, a.Apply(t.Context(), n))
+			require.Len(t, n.Actions, 1, "only the API server is restarted")
+
+			n.endContainer()
+			res, err := a.Check(t.Context(), n)
+			require.NoError(t, err)
+			require.Equal(t, holdsLease, len(res.Changes) == 0, "%s: %v", component, res.Changes)
+
+			res, err = a.Check(t.Context(), n)
+			require.NoError(t, err)
+			require.Len(t, res.Changes, 1, "a later check must wait for %s", component)
+		})
+	}
+}

@@ -42,6 +42,7 @@ type RestartContainer struct {
 	drained         bool              // the API server was stopped before its etcd, and must still come up
 	noQuorum        bool              // Apply has given up, because etcd cannot get a quorum
 	notRunning      []string          // the components that had no process at the last Check
+	leftRunning     []string          // the holders of a lease that Apply has just found running, and has not restarted
 	onlyAwaited     []string          // the components that a try has stopped before it was cut off
 	notStarted      string            // the component for which the step has waited in vain
 	node            startinputs.Node  // what the last Check has read
@@ -213,6 +214,8 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 	a.adopt(ctx, p, layout, running)
 	a.notRunning = slices.DeleteFunc(slices.Clone(a.Components), func(component string) bool { return len(running.Of(component)) > 0 })
 	notParked := slices.Clone(a.Components)
+	leftRunning := a.leftRunning
+	a.leftRunning = nil
 	for _, component := range a.Components {
 		m, ok := layout.Pods.Component(component)
 		if !ok {
@@ -224,6 +227,9 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 		}
 		if a.isAlone && len(running.Of(component)) == 0 {
 			continue // The kubelet keeps starting it, until etcd has a quorum.
+		}
+		if slices.Contains(leftRunning, component) && len(running.Of(component)) == 0 {
+			continue // It has lost its lease while the API was down, and the kubelet starts it again.
 		}
 		change, done, err := a.judge(ctx, p, c, layout, m, running)
 		if err != nil {
@@ -297,6 +303,9 @@ func (a *RestartContainer) others(ctx context.Context, p engine.Probe, layout ku
 func (a *RestartContainer) Apply(ctx context.Context, h engine.Host) error {
 	err := a.restartAll(ctx, h)
 	a.noQuorum = quorum.IsLost(err)
+	if err != nil {
+		a.leftRunning = nil
+	}
 	return err
 }
 
@@ -370,14 +379,18 @@ func (a *RestartContainer) restartAll(ctx context.Context, h engine.Host) error 
 // groups returns the components that restart together, in order. Neither kube-controller-manager
 // nor kube-scheduler has clients, and those of another master can take over.
 func groups(components []string) (list [][]string) {
-	alone := func(c string) bool { return c != kube.ControllerManager && c != kube.Scheduler }
 	for i, c := range components {
-		if i == 0 || alone(c) || alone(components[i-1]) {
+		if i == 0 || !holdsLease(c) || !holdsLease(components[i-1]) {
 			list = append(list, nil)
 		}
 		list[len(list)-1] = append(list[len(list)-1], c)
 	}
 	return list
+}
+
+// holdsLease reports whether a component exits if it cannot reach the API for about ten seconds.
+func holdsLease(component string) bool {
+	return component == kube.ControllerManager || component == kube.Scheduler
 }
 
 // restart restarts those components of a group that need it, and waits until they are healthy. It
@@ -405,6 +418,8 @@ func (a *RestartContainer) restart(ctx context.Context, h engine.Host, c node.Co
 		case slices.Contains(a.notRunning, component):
 			// The kubelet has started it meanwhile. It may be about to exit again, and only a wait finds out why.
 			stopped = append(stopped, m)
+		case holdsLease(component):
+			a.leftRunning = append(a.leftRunning, component)
 		}
 		if err != nil {
 			return false, aboutComponent(component, err)
