@@ -176,6 +176,8 @@ func (a *RestartContainer) MayRestart() []string {
 // Check implements engine.Action.
 func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	a.workspace = a.workspace.At("", "", a.Park)
+	leftRunning := a.leftRunning
+	a.leftRunning = nil
 	out := Restarts{}
 	for _, c := range a.Components {
 		if _, done := a.restarted[c]; done {
@@ -214,8 +216,6 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 	a.adopt(ctx, p, layout, running)
 	a.notRunning = slices.DeleteFunc(slices.Clone(a.Components), func(component string) bool { return len(running.Of(component)) > 0 })
 	notParked := slices.Clone(a.Components)
-	leftRunning := a.leftRunning
-	a.leftRunning = nil
 	for _, component := range a.Components {
 		m, ok := layout.Pods.Component(component)
 		if !ok {
@@ -418,7 +418,7 @@ func (a *RestartContainer) restart(ctx context.Context, h engine.Host, c node.Co
 		case slices.Contains(a.notRunning, component):
 			// The kubelet has started it meanwhile. It may be about to exit again, and only a wait finds out why.
 			stopped = append(stopped, m)
-		case holdsLease(component):
+		case holdsLease(component) && !a.following: // In a rollback, no later step would wait for it.
 			a.leftRunning = append(a.leftRunning, component)
 		}
 		if err != nil {
