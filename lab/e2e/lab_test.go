@@ -209,7 +209,7 @@ func succeeds(t *testing.T, args ...string) result {
 	r := play(t, args...)
 	found := 0
 	for _, h := range r.Hosts {
-		found += len(h.Findings)
+		found += len(engine.Problems(h.Findings)) // A warning does not change the exit code.
 		for _, f := range h.Findings {
 			t.Logf("%s: %s: %s", h.Name, f.What, f.Cure)
 		}
