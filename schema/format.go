@@ -156,6 +156,10 @@ func (f *formatter) writeIndented(column int, line string) {
 	if beginsKeyOrItem(line) {
 		newColumn = f.enter(column, hasIndicator(line, "-"))
 	}
+	if newColumn == 0 && hasDocumentMarker(line) { // Without its indentation, this key would begin or end a document.
+		f.failed = true
+		return
+	}
 	f.flushComments(column, newColumn)
 	f.shift = newColumn - column
 	f.write(strings.Repeat(" ", newColumn))

@@ -180,6 +180,8 @@ func TestFormatErrors(t *testing.T) {
 		"a: 1\n? b\n: c\n": "x.yaml:2:1: fmt does not support this way to write a key or value; write it as KEY: VALUE",
 		"a: 1\n[b]: c\n":   "x.yaml:2:4: fmt does not support this way to write a key or value; write it as KEY: VALUE",
 		"a: {? b : c}\n":   "x.yaml:1:5: fmt does not support this way to write a key or value; write it as KEY: VALUE",
+		"  --- a: 1\n":     "x.yaml:1:3: fmt does not support this way to write a key or value; write it as KEY: VALUE",
+		" a: 1\n ... b:\n": "x.yaml:2:2: fmt does not support this way to write a key or value; write it as KEY: VALUE",
 	} {
 		_, err := schema.Format(&schema.Source{Name: "x.yaml", Data: []byte(text)})
 		require.ErrorContains(t, err, want)
@@ -226,6 +228,7 @@ func TestFormatRecognizesTokens(t *testing.T) {
 		{"a directive", "%YAML 1.1\n---\na:   1\n", "%YAML 1.1\n---\na: 1\n"},
 		{"a marker ends a text", "a:   b\n...\n", "a: b\n...\n"},
 		{"indented dashes are text", "a:   b\n    --- c\n", "a: b\n  --- c\n"},
+		{"a key below another may begin with dashes", "a:\n    --- b:   c\n", "a:\n  --- b: c\n"},
 		{"an indented percent sign is text", "a: b\n    %c\n", "a: b\n  %c\n"},
 		{"a comment ends a text", "a: b\n    # c\nd: e\n", "a: b\n# c\nd: e\n"},
 		{"a hash inside a word", "a:   b#c   # d\n", "a: b#c     # d\n"},
