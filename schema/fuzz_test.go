@@ -114,7 +114,7 @@ func FuzzInclude(f *testing.F) {
 
 // FuzzTextFile parses a playbook with an argument whose text is in a file.
 func FuzzTextFile(f *testing.F) {
-	for _, text := range []string{"", "a ${b}\n\n é", "!!str x", "password: x", "\xff", "a\r\n"} {
+	for _, text := range []string{"", "a ${b}\n\n é", "!!str x", "password: x", "\xff", "a\r\n", "€"} {
 		f.Add([]byte(text))
 	}
 	files(f, map[string]string{"book.yaml": head + "      - {id: a, action: x, with: {text: {include: text}}}\n"})

@@ -27,6 +27,9 @@ func (v Value) At(n int) Pos {
 	if v.Node == nil || v.Source == nil || v.Node.Kind != yaml.ScalarNode {
 		return v.Pos()
 	}
+	for n > 0 && n < len(v.Node.Value) && !utf8.RuneStart(v.Node.Value[n]) {
+		n-- // All bytes of a character have the same position.
+	}
 	if v.Source.Text {
 		return v.Source.pos(n)
 	}
