@@ -231,6 +231,12 @@ plays:
         with: {components: [etcd]}
         retry: {attempts: 15, delay: 2s}
 
+      # The status and the metrics take the new dates from this step.
+      - id: member_expiry
+        name: the expiry dates
+        action: check-expiry
+        with: {before: "${vars.renew_before}"}
+
       - place: after_host
     finally:
       - place: always_after_host

@@ -103,6 +103,12 @@ func (s splitSandbox) lasts(host, file string) bool {
 // expire signs certificates of a host again, so that they ended yesterday.
 func (s splitSandbox) expire(host string, names ...string) {
 	s.Helper()
+	s.leaveDays(-1, host, names...)
+}
+
+// leaveDays signs certificates of a host again, so that they have so many days left of a year.
+func (s splitSandbox) leaveDays(days int, host string, names ...string) {
+	s.Helper()
 	load := func(host, name string) kubetest.Signer {
 		pair, err := tls.LoadX509KeyPair(s.PKI(host, name+".crt"), s.PKI(host, name+".key"))
 		require.NoError(s, err)
@@ -111,7 +117,7 @@ func (s splitSandbox) expire(host string, names ...string) {
 	ca := load("m3", "etcd/ca")
 	for _, name := range names {
 		old := load(host, name)
-		old.Cert.NotBefore, old.Cert.NotAfter = time.Now().AddDate(-1, 0, -1), time.Now().AddDate(0, 0, -1)
+		old.Cert.NotBefore, old.Cert.NotAfter = time.Now().AddDate(-1, 0, days), time.Now().AddDate(0, 0, days)
 		nodetest.Put(s.T, s.PKI(host, name+".crt"), string(kubetest.Sign(s.T, old.Cert, &ca, old.Key).PEM()), 0o644)
 	}
 }
@@ -222,6 +228,35 @@ func TestTimerReportsDueMembersAndRenewsTheMaster(t *testing.T) {
 	require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m1", "ca.crt"), s.PKI("m1", "apiserver.crt"), 100))
 	require.False(t, s.lasts("m2", "etcd/server.crt"))
 	s.ends(0, "plan", "external-etcd") // It would sign the request that the timer has left.
+}
+
+// No handshake shows a peer certificate, so only the status knows that the member must be read again.
+func TestStatusFollowsAMemberUntilItIsRenewed(t *testing.T) {
+	t.Parallel()
+	s := newSplitSandbox(t, 300*nodetest.Day)
+	status := func(want int) string {
+		t.Helper()
+		code, stdout, stderr := clitest.Certbook(t, "status", "--run-dir", s.Runs)
+		require.Equal(t, want, code, stdout+stderr)
+		return stdout
+	}
+	const problem = "m2: due to be renewed: etcd-peer"
+
+	s.leaveDays(5, "m2", "etcd/peer")
+	s.ends(3, "check", "--limit", "masters,etcd")
+	s.ends(3, "run", "--unattended")
+	require.Contains(t, status(3), problem)
+	require.Contains(t, s.ends(3, "check"), problem)
+
+	s.leaveDays(300, "m2", "etcd/peer") // Somebody has renewed it by hand.
+	s.ends(0, "check")
+	status(0)
+	require.NotContains(t, s.ends(0, "check"), "m2", "a healthy member is not read again")
+
+	s.leaveDays(5, "m2", "etcd/peer")
+	s.leaveDays(5, "m3", "etcd/peer")
+	s.ends(0, "run", "external-etcd", "--yes")
+	require.Contains(t, status(0), "nothing needs attention")
 }
 
 func TestOneRepairBringsBackAnExpiredEtcd(t *testing.T) {
