@@ -236,6 +236,7 @@ plays:
         name: the expiry dates
         action: check-expiry
         with: {before: "${vars.renew_before}"}
+        on_error: warn
 
       - place: after_host
     finally:
