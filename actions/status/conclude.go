@@ -33,6 +33,19 @@ func (c Cluster) judge(h overview.HostCheck) overview.HostCheck {
 	return threshold.Judge(withoutController(h), seen.Threshold.Before, seen.At)
 }
 
+// HasProblemOn reports whether a host had a problem when it was last read, or whether one of its certificates has
+// become due since.
+func (c Cluster) HasProblemOn(host string, now time.Time) bool {
+	found := c.host(host)
+	if found.Expiry == nil {
+		return false
+	}
+	found = c.judge(found)
+	due := nextDue(found)
+	isDue := !due.IsZero() && due.Before(now)
+	return isDue || overview.Overview{Hosts: []overview.HostCheck{found}}.Urgency() != certs.Fine
+}
+
 // withoutController leaves out the findings about the user's own kubeconfig, and about runs, which the logs know better.
 func withoutController(h overview.HostCheck) overview.HostCheck {
 	h.Findings = slices.DeleteFunc(slices.Clone(h.Findings), func(f engine.Finding) bool {

@@ -36,6 +36,7 @@ func (j *Job) adviserOf(r *Result) nextstep.Adviser {
 func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nextstep.Adviser {
 	o := c.opt
 	workers, _ := inventory.Members("workers")
+	etcdHosts, _ := inventory.Members("etcd")
 	adviser := nextstep.Adviser{
 		Origin:     origin,
 		Typed:      o.typedInvocation(origin.Invocation.Playbook),
@@ -44,6 +45,7 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 		Access:     o.AccessFlags(),
 		HasWorkers: len(workers) > 0,
 		Members:    membersAfter(origin.Invocation, inventory),
+		EtcdHosts:  etcdHosts,
 		Load:       c.loader(),
 		Seen:       c.seen.Load,
 		BreakLock:  o.BreakLock,

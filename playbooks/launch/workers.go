@@ -30,30 +30,16 @@ func (j *Job) addWorkers(ctx context.Context, rep *engine.Report, m mode, stop <
 }
 
 // addEtcdHosts does the same for the hosts of the group etcd, if something of etcd is due, if --limit names them, or if
-// one of them had a problem when it was last read.
+// the status has a problem on one of them.
 func (j *Job) addEtcdHosts(ctx context.Context, rep *engine.Report, m mode, stop <-chan struct{}) {
 	master, _ := firstChecked(rep)
 	hosts, areNamed := j.documents(m).SelectedEtcdHosts()
-	certs.IncludeEtcdHosts(rep, areNamed || j.statusHasProblemOn(hosts, rep), func() {
+	hadProblem := len(j.adviser().HostsWithProblem(hosts, rep)) > 0
+	certs.IncludeEtcdHosts(rep, areNamed || hadProblem, func() {
 		if unchecked := j.addHosts(ctx, rep, hosts, etcdHostProblem, m, stop); unchecked != nil {
 			rep.Hosts[master].UncheckedEtcdHosts = unchecked
 		}
 	})
-}
-
-// statusHasProblemOn reports whether one of some hosts needs attention in the status of the report's cluster.
-func (j *Job) statusHasProblemOn(hosts []string, rep *engine.Report) bool {
-	if len(hosts) == 0 {
-		return false
-	}
-	known, _ := j.adviser().Recognize(rep, nil)
-	var found overview.Overview
-	for _, host := range known.Hosts {
-		if slices.Contains(hosts, host.Host) {
-			found.Hosts = append(found.Hosts, host)
-		}
-	}
-	return found.Verdict() != "fine"
 }
 
 // addHosts checks those of some hosts that a report lacks, and adds them to it. It returns why each of the others could

@@ -248,6 +248,18 @@ func TestStatusFollowsAMemberUntilItIsRenewed(t *testing.T) {
 	require.Contains(t, status(3), problem)
 	require.Contains(t, s.ends(3, "check"), problem)
 
+	// Neither a renewal of the masters, nor another threshold, nor a failed login makes the status forget it.
+	s.ends(0, "run", "--yes")
+	require.Contains(t, status(3), problem)
+	s.ends(0, "check", "--warn", "1d")
+	require.Contains(t, s.ends(3, "check"), problem)
+	reachable := nodetest.Text(t, s.Inventory)
+	unreachable := regexp.MustCompile(`m2: \{.*`).ReplaceAllString(reachable, "m2: {address: 127.0.0.1, ssh: {port: 1}}")
+	nodetest.Put(t, s.Inventory, unreachable, 0o600)
+	require.Contains(t, s.ends(0, "check"), "etcd hosts, not checked: m2")
+	require.Contains(t, status(3), problem)
+	nodetest.Put(t, s.Inventory, reachable, 0o600)
+
 	s.leaveDays(300, "m2", "etcd/peer") // Somebody has renewed it by hand.
 	s.ends(0, "check")
 	status(0)
