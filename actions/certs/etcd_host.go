@@ -30,6 +30,9 @@ func onEtcdHost(p engine.Probe, layout kube.Layout, found []kube.Found) (needed 
 		if f.Name == catalog.KubeletServer && !f.Absent && !isNode {
 			found[i].Unused = true // This kubelet belongs to no cluster, so it has no clients.
 		}
+		if f.Name == catalog.APIToEtcd && !f.Absent && !hasAPIServer {
+			found[i].Unused = true // The guide on kubernetes.io creates it on every member, but only an API server uses it.
+		}
 	}
 	return found, true
 }
