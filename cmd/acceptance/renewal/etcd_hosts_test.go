@@ -265,10 +265,35 @@ func TestStatusFollowsAMemberUntilItIsRenewed(t *testing.T) {
 	status(0)
 	require.NotContains(t, s.ends(0, "check"), "m2", "a healthy member is not read again")
 
+	// The masters see a server certificate themselves, so a member without a login need not stay for it.
+	s.leaveDays(5, "m2", "etcd/server")
+	s.ends(3, "check", "--limit", "masters,etcd")
+	s.leaveDays(300, "m2", "etcd/server")
+	nodetest.Put(t, s.Inventory, unreachable, 0o600)
+	s.ends(0, "check")
+	status(0)
+	nodetest.Put(t, s.Inventory, reachable, 0o600)
+
 	s.leaveDays(5, "m2", "etcd/peer")
 	s.leaveDays(5, "m3", "etcd/peer")
 	s.ends(0, "run", "external-etcd", "--yes")
 	require.Contains(t, status(0), "nothing needs attention")
+}
+
+// The guide on kubernetes.io leaves this certificate on every member.
+func TestClientCertificateOfAnAPIServerIsUnusedOnAMember(t *testing.T) {
+	t.Parallel()
+	s := newSplitSandbox(t, 300*nodetest.Day)
+	for _, file := range []string{"apiserver-etcd-client.crt", "apiserver-etcd-client.key"} {
+		nodetest.Put(t, s.PKI("m2", file), nodetest.Text(t, s.PKI("m1", file)), 0o600)
+	}
+	s.expire("m2", "apiserver-etcd-client")
+	s.ends(0, "check", "--limit", "masters,etcd")
+	s.remove("m2", "etc/kubernetes/pki/apiserver-etcd-client.key")
+	s.ends(0, "check", "--limit", "masters,etcd")
+
+	s.expire("m1", "apiserver-etcd-client")
+	s.ends(4, "check", "--limit", "masters,etcd")
 }
 
 func TestOneRepairBringsBackAnExpiredEtcd(t *testing.T) {
