@@ -79,13 +79,14 @@ func TestPlacesRunOnlyWhereSomethingChanges(t *testing.T) {
 	require.Empty(t, did)
 }
 
-func TestHookReadsWhatItsLastCopyCanRead(t *testing.T) {
+func TestOnlyHooksOfExternalEtcdReadLaterSteps(t *testing.T) {
+	plays := "based_on: external-etcd\n" + strings.Replace(twoStages, "name: two", "name: etcd", 1)
 	compileWith := func(place, when string) (*engine.Plan, error) {
 		text := fmt.Appendf(nil, `{version: 1, insert: [{at: %s, steps: [{id: tell, action: command, when: '%s', `+
 			`with: {key: "${change.stage}", harmless: true}}]}]}`, place, when)
 		overlay, err := schema.ParseOverlay(&schema.Source{Name: "site.yaml", Data: text})
 		require.NoError(t, err)
-		c := compiler(t, twoStages)
+		c := compiler(t, plays)
 		c.Overlays = []*schema.Overlay{overlay}
 		return c.Compile()
 	}
@@ -103,6 +104,13 @@ func TestHookReadsWhatItsLastCopyCanRead(t *testing.T) {
 
 	_, err := compileWith(schema.BeforeHost, "steps.c.changed")
 	require.ErrorContains(t, err, `step "c" has no result yet`)
+
+	anotherPlaybook := strings.Replace(plays, "external-etcd", "restore-ca", 1)
+	afterThePlayEtcd := "based_on: external-etcd\n"+strings.Replace(twoStages, "name: one", "name: etcd", 1)
+	for _, plays = range []string{anotherPlaybook, afterThePlayEtcd} {
+		_, err = compileWith(schema.AlwaysAfterHost, "steps.c.changed")
+		require.ErrorContains(t, err, `step "c" has no result yet`)
+	}
 }
 
 func TestPlacesAfterAFailure(t *testing.T) {

@@ -7,6 +7,7 @@
 package hooks
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -32,8 +33,7 @@ type Step struct {
 	IDs    map[string]string // the ID in the plan of each step at a place so far, by its ID in the overlay
 	When   *schema.Text      // the condition that the overlay has given the step; may be nil
 
-	// Later has the IDs of the playbook's steps between this copy of a step and the last one, if several plays declare
-	// its place. The step may read them, because its author need not know each of those plays. They count as skipped.
+	// Later has the IDs of later steps that this one may read all the same; see stepsUntilFormerCopy. They count as skipped.
 	Later []string
 
 	// The remaining fields are only set for an opener.
@@ -185,7 +185,7 @@ func (e *expander) expand(play int, place schema.Place) []schema.Step {
 	opener := e.newOpenerStep(play, place, place.Name)
 	steps = append(steps, opener)
 
-	later := e.stepsUntilLastCopy(play, place)
+	later := e.stepsUntilFormerCopy(play, place)
 	e.ids = maps.Clone(e.ids) // The steps at earlier places must not see the IDs of this one.
 	for _, step := range slices.Concat(windows, inserted) {
 		isEarlyWindow := !slices.ContainsFunc(inserted, hasID(step.ID.Value))
@@ -199,12 +199,18 @@ func (e *expander) expand(play int, place schema.Place) []schema.Step {
 	return steps
 }
 
-// stepsUntilLastCopy returns the IDs of the steps from a place to the last one with the same name. play is the index of
-// its play.
-func (e *expander) stepsUntilLastCopy(play int, place schema.Place) (ids []string) {
+// stepsUntilFormerCopy returns the IDs of the steps from a place in external-etcd to the same place in its play etcd.
+// Up to release 0.14.0, no earlier play had hook points for hosts, so a hook may expect those steps. In every other
+// playbook, a hook that reads a later step must not run, because it would work with empty values.
+// play is the index of the place's play.
+func (e *expander) stepsUntilFormerCopy(play int, place schema.Place) (ids []string) {
+	if cmp.Or(e.book.BasedOn.Value, e.book.Name.Value) != "external-etcd" {
+		return nil
+	}
+	former := slices.IndexFunc(e.book.Plays, func(p schema.Play) bool { return p.Name.Value == "etcd" })
 	var all []schema.Step
 	var from, to int
-	for i, other := range e.book.Plays {
+	for i, other := range e.book.Plays[:former+1] {
 		for _, same := range other.Places {
 			if same.Name != place.Name || i < play {
 				continue
