@@ -138,11 +138,12 @@ func TestMistakesWithMasters(t *testing.T) {
 	}
 	t.Run("nothing due", func(t *testing.T) {
 		t.Parallel()
-		m := clitest.Local(t, fresh.Copy(t))
-		args := append([]string{"run", "--yes", "--run-dir", m.RunDir, "--root", m.Tree.Root}, clitest.IdleFlags("renew")...)
+		s := clitest.NewSandbox(t, 10*24*time.Hour, func(string) {}) // A timer is only suggested after a run with restarts.
+		root := filepath.Join(s.Dir, "m1")
+		args := []string{"run", "--yes", "--run-dir", s.Runs, "--root", root}
 		code, text := clitest.CertbookOnTerminal(t, args...)
 		require.Zero(t, code)
-		require.Contains(t, text, "\nto renew automatically from now on:\n  certbook install-timer --root "+m.Tree.Root+" ")
+		require.Contains(t, text, "\nto renew automatically from now on:\n  certbook install-timer --root "+root+" ")
 		code, text = clitest.CertbookOnTerminal(t, args...)
 		require.Zero(t, code)
 		require.Regexp(t, `(?i)nothing|no certificate`, text)
