@@ -90,11 +90,16 @@ func TestMemberDown(t *testing.T) {
 	r := play(t, "-f", overlay)
 	require.Equal(t, 1, r.code, r.stderr)
 	require.Equal(t, "unchanged", r.Outcome, r.stderr)
-	require.Contains(t, r.stderr, "the etcd member "+lab.Nodes[2].Name+" ")
-	require.Contains(t, r.stderr, "2 of 3 etcd members are healthy, and the quorum is 2")
+	require.Contains(t, r.stderr, "the cluster cannot do without this master while another one is down; on m3: ")
+	require.Contains(t, r.stderr, "has no manifest of etcd")
 	require.Contains(t, r.stderr, "try again: certbook run renew ")
 	require.Equal(t, before, serials(t), "nothing was renewed")
-	t.Log(r.stderr)
+
+	_, advised, isAdvised := strings.Cut(r.stderr, "next: first, on m3: ")
+	require.True(t, isAdvised, r.stderr)
+	advised, _, _ = strings.Cut(advised, "\n")
+	shell(t, lab.Nodes[2], advised)
+	requireWorks(t)
 }
 
 // TestServerDown names the master whose API server is away, and what is wrong with
