@@ -123,7 +123,7 @@ func awaitConnection(stderr io.Reader) error {
 // streamConn is a session used as a net.Conn.
 type streamConn struct {
 	s       *ssh.Session
-	w       io.WriteCloser
+	w       io.Writer
 	r       *io.PipeReader // Closing it ends a Read at once. That of the session would wait for the server.
 	address string
 }
@@ -131,9 +131,10 @@ type streamConn struct {
 func (c *streamConn) Read(p []byte) (int, error)  { return c.r.Read(p) }
 func (c *streamConn) Write(p []byte) (int, error) { return c.w.Write(p) }
 
+// Close ends the session, and so the input of stream.sh. It does not close that input by itself, because that would
+// not be safe beside a Write or another Close.
 func (c *streamConn) Close() error {
 	c.r.Close()
-	c.w.Close()
 	return c.s.Close()
 }
 
