@@ -106,7 +106,7 @@ func TestOnlyHooksOfExternalEtcdReadLaterSteps(t *testing.T) {
 	require.ErrorContains(t, err, `step "c" has no result yet`)
 
 	anotherPlaybook := strings.Replace(plays, "external-etcd", "restore-ca", 1)
-	afterThePlayEtcd := "based_on: external-etcd\n"+strings.Replace(twoStages, "name: one", "name: etcd", 1)
+	afterThePlayEtcd := "based_on: external-etcd\n" + strings.Replace(twoStages, "name: one", "name: etcd", 1)
 	for _, plays = range []string{anotherPlaybook, afterThePlayEtcd} {
 		_, err = compileWith(schema.AlwaysAfterHost, "steps.c.changed")
 		require.ErrorContains(t, err, `step "c" has no result yet`)
