@@ -34,7 +34,8 @@ func (j *Job) addWorkers(ctx context.Context, rep *engine.Report, m mode, stop <
 func (j *Job) addEtcdHosts(ctx context.Context, rep *engine.Report, m mode, stop <-chan struct{}) {
 	master, _ := firstChecked(rep)
 	hosts, areNamed := j.documents(m).SelectedEtcdHosts()
-	certs.IncludeEtcdHosts(rep, areNamed || j.adviser().HasProblemOn(hosts, rep), func() {
+	hadProblem := len(j.adviser().HostsWithProblem(hosts, rep)) > 0
+	certs.IncludeEtcdHosts(rep, areNamed || hadProblem, func() {
 		if unchecked := j.addHosts(ctx, rep, hosts, etcdHostProblem, m, stop); unchecked != nil {
 			rep.Hosts[master].UncheckedEtcdHosts = unchecked
 		}

@@ -265,11 +265,14 @@ func TestStatusFollowsAMemberUntilItIsRenewed(t *testing.T) {
 	status(0)
 	require.NotContains(t, s.ends(0, "check"), "m2", "a healthy member is not read again")
 
-	// The masters see a server certificate themselves, so a member without a login need not stay for it.
-	s.leaveDays(5, "m2", "etcd/server")
+	// A new server certificate says nothing about the others. A host that cannot be read stays until it leaves the group.
+	s.leaveDays(5, "m2", "etcd/server", "etcd/peer")
 	s.ends(3, "check", "--limit", "masters,etcd")
 	s.leaveDays(300, "m2", "etcd/server")
 	nodetest.Put(t, s.Inventory, unreachable, 0o600)
+	s.ends(0, "check")
+	require.Contains(t, status(3), "etcd-peer")
+	s.setGroups(onlyMasters + ", etcd: {hosts: [m3]}")
 	s.ends(0, "check")
 	status(0)
 	nodetest.Put(t, s.Inventory, reachable, 0o600)
