@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -148,7 +149,7 @@ func (m master) try(t *testing.T, d damage, o *outcome) {
 	for found.code != 0 {
 		require.Less(t, o.pieces, mostAdvice, "the advice does not end: %v", found.findings)
 		require.NotEmpty(t, found.findings, "check exits with %d, but gives no advice", found.code)
-		m.follow(t, slices.MinFunc(found.findings, engine.Finding.Compare), o) // Check prints this one first.
+m.follow(t, slices.MinFunc(found.findings, engine.Finding.Compare), o) // Check prints this one first.
 		found = m.check(t)
 	}
 	require.NoError(t, m.refusal(t, d), "after the advice")
@@ -207,7 +208,11 @@ func (m master) checkAtRest(t *testing.T) (found checked) {
 	return found
 }
 
-// follow does what a finding says. As a person, it knows that the clock is right, and has a backup of the CAs.
+// changeOfIssuer matches the error of a run with --yes that would replace the intermediate CA of a case.
+var changeOfIssuer = regexp.MustCompile(`its issuer "CN=intermediate" .* run '(certbook .*change_issuer=true)'`)
+
+// follow does what a finding says. As a person, it knows that the clock is right, has a backup of the CAs, and
+// agrees to a change of issuer.
 func (m master) follow(t *testing.T, first engine.Finding, o *outcome) {
 	t.Logf("%s: %s", first.What, first.Cure)
 	o.pieces++
@@ -231,6 +236,10 @@ func (m master) follow(t *testing.T, first engine.Finding, o *outcome) {
 		require.True(t, strings.HasPrefix(command, "kubectl "), "this advice cannot be followed")
 	}
 	out := m.Run(t, command)
+	if permit := changeOfIssuer.FindStringSubmatch(out.Stderr); permit != nil {
+		o.needsPerson = true
+		out = m.Run(t, permit[1]+" --yes")
+	}
 	const doneButNeedsAttention = 3
 	require.Contains(t, []int{0, doneButNeedsAttention}, out.Code, "%s%s", out.Stdout, out.Stderr)
 }
