@@ -177,7 +177,7 @@ func hostsToCompare(rep *engine.Report) (hosts []trust.Host) {
 			host.Loaded.Note(use.Path, use.State)
 		}
 		hasBadCertificate := expiry.Expired+expiry.Broken+expiry.Unreadable > 0
-		apiProblemIsExplained := host.Problem != "" && hasBadCertificate
+		apiProblemIsExplained := host.Problem != "" && (hasBadCertificate || expiry.hasWrongAdminConf)
 		outageIsExplained := expiry.PlaneExpired > 0 || apiProblemIsExplained
 		if outageIsExplained {
 			host.Problem = ""

@@ -80,6 +80,7 @@ func TestSymptomsWithAKnownCauseAreLeftOut(t *testing.T) {
 		"an expired certificate stops the API":     {expiry: Expiry{Expired: 1}, view: noAPI},
 		"so does a broken one":                     {expiry: Expiry{Broken: 1}, view: noAPI},
 		"and an unreadable one":                    {expiry: Expiry{Unreadable: 1}, view: noAPI},
+		"a wrong admin.conf stops kubectl":         {expiry: Expiry{hasWrongAdminConf: true}, view: noAPI},
 		"if the API answers, they explain nothing": {expiry: Expiry{Expired: 1}, view: silent, want: silent},
 		"a step has waited for the nodes":          {step: engine.StepReport{Role: engine.RoleAwaitsNodes}, view: noAPI, want: trust.View{Problem: noAPI.Problem}},
 		"that step is disabled":                    {step: engine.StepReport{Role: engine.RoleAwaitsNodes, Disabled: true}, view: silent, want: silent},
