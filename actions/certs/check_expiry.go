@@ -147,8 +147,6 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		out.NextDue = timestamp(due)
 	}
 
-	wrongSettings := kube.WrongSettings(layout, found)
-	out.hasWrongAdminConf = slices.ContainsFunc(wrongSettings, isInAdminConf)
 	out.staleCopies = olderCopies(host.homeConfigs, found, now)
 	var copyWarnings []string
 	for _, c := range out.staleCopies {
@@ -179,7 +177,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 			a.unmanagedFindings(layout, unmanaged, now),
 			host.otherDistributions,
 			keyFindings,
-			settingFindings(layout, found, wrongSettings),
+			settingFindings(layout, found),
 			examine.Worker(layout, found),
 			examine.DirectoriesInTheWay(ctx, p, found),
 			examine.SharedFilesInTheWay(layout, found),

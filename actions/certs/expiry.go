@@ -48,8 +48,6 @@ type Expiry struct {
 	EtcdHost bool `expr:"etcd_host" doc:"whether the host is in the group etcd, and runs only etcd" json:"etcd_host,omitempty"`
 
 	staleCopies []staleCopy // These are the files of StaleCopies with their warnings. Logs do not have them.
-
-	hasWrongAdminConf bool // kubectl cannot work with a setting in admin.conf. Logs do not have this.
 }
 
 // Certificate is one certificate of a host.

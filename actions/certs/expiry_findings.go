@@ -1,7 +1,6 @@
 package certs
 
 import (
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -271,17 +270,13 @@ func isAbandoned(layout kube.Layout, f kube.Found, now time.Time) bool {
 	return !hasReader && now.Sub(end) > abandonedAfter
 }
 
-func isInAdminConf(wrong kube.WrongSetting) bool {
-	return path.Base(wrong.Kubeconfig) == catalog.AdminConf
-}
-
 // settingFindings reports what is wrong with the configuration of the host, and with the groups of its certificates.
-func settingFindings(layout kube.Layout, found []kube.Found, wrongSettings []kube.WrongSetting) []engine.Finding {
+func settingFindings(layout kube.Layout, found []kube.Found) []engine.Finding {
 	findings := trust.BundledSigner(layout, found)
 	if what, cure := layout.RotationProblem(); what != "" {
 		findings = append(findings, engine.Finding{Code: codes.Setting, What: what, Cure: cure})
 	}
-	for _, wrong := range wrongSettings {
+	for _, wrong := range kube.WrongSettings(layout, found) {
 		findings = append(findings, engine.Finding{Code: codes.Setting, What: wrong.What}.With(wrong.Fix))
 	}
 	for _, f := range found {

@@ -1,7 +1,6 @@
 package certs
 
 import (
-	"bytes"
 	"testing"
 	"time"
 
@@ -250,15 +249,4 @@ func TestRotationThatIsTurnedOffIsAFinding(t *testing.T) {
 	m := newMaster(t)
 	m.Put("/var/lib/kubelet/config.yaml", []byte("kind: KubeletConfiguration\nrotateCertificates: false\n"))
 	require.Equal(t, []string{codes.Setting}, codesOf(m.check(&CheckExpiry{}).Findings))
-}
-
-func TestOnlyAWrongAdminConfExplainsThatKubectlFails(t *testing.T) {
-	for name, explains := range map[string]bool{"admin.conf": true, "scheduler.conf": false} {
-		m := newMaster(t)
-		file := "/etc/kubernetes/" + name
-		m.Put(file, bytes.Replace(m.Files()[file].Data, []byte("server: https:"), []byte("server: http:"), 1))
-		result := m.check(&CheckExpiry{})
-		require.Equal(t, []string{codes.Setting}, codesOf(result.Findings), name)
-		require.Equal(t, explains, result.Outputs.(Expiry).hasWrongAdminConf, name)
-	}
 }

@@ -177,7 +177,7 @@ func hostsToCompare(rep *engine.Report) (hosts []trust.Host) {
 			host.Loaded.Note(use.Path, use.State)
 		}
 		hasBadCertificate := expiry.Expired+expiry.Broken+expiry.Unreadable > 0
-		apiProblemIsExplained := host.Problem != "" && (hasBadCertificate || expiry.hasWrongAdminConf)
+		apiProblemIsExplained := host.Problem != "" && hasBadCertificate
 		outageIsExplained := expiry.PlaneExpired > 0 || apiProblemIsExplained
 		if outageIsExplained {
 			host.Problem = ""
@@ -229,7 +229,16 @@ func (s hostSteps) correctFindings(ofSteps []engine.Finding, verdict trust.Verdi
 	}
 	s.preferRenewal(findings)
 	s.preferOtherSigner(findings, verdict)
-	return codes.MarkWarnings(findings)
+	return codes.MarkWarnings(withAPIDownLast(findings))
+}
+
+// withAPIDownLast moves the finding that no API server answers to the end, because its advice is to fix the others first.
+func withAPIDownLast(findings []engine.Finding) []engine.Finding {
+	i := slices.IndexFunc(findings, func(f engine.Finding) bool { return f.Code == codes.APIDown })
+	if i < 0 {
+		return findings
+	}
+	return slices.Concat(findings[:i], findings[i+1:], findings[i:i+1])
 }
 
 // isTakenCareOf reports whether a finding needs no attention, because the plan or what follows the run fixes it.

@@ -80,7 +80,6 @@ func TestSymptomsWithAKnownCauseAreLeftOut(t *testing.T) {
 		"an expired certificate stops the API":     {expiry: Expiry{Expired: 1}, view: noAPI},
 		"so does a broken one":                     {expiry: Expiry{Broken: 1}, view: noAPI},
 		"and an unreadable one":                    {expiry: Expiry{Unreadable: 1}, view: noAPI},
-		"a wrong admin.conf stops kubectl":         {expiry: Expiry{hasWrongAdminConf: true}, view: noAPI},
 		"if the API answers, they explain nothing": {expiry: Expiry{Expired: 1}, view: silent, want: silent},
 		"a step has waited for the nodes":          {step: engine.StepReport{Role: engine.RoleAwaitsNodes}, view: noAPI, want: trust.View{Problem: noAPI.Problem}},
 		"that step is disabled":                    {step: engine.StepReport{Role: engine.RoleAwaitsNodes, Disabled: true}, view: silent, want: silent},
@@ -88,6 +87,13 @@ func TestSymptomsWithAKnownCauseAreLeftOut(t *testing.T) {
 		rep := reportOf(&engine.StepReport{Outputs: c.expiry}, &engine.StepReport{Outputs: Proofs{Cluster: c.view}}, &c.step)
 		require.Equal(t, c.want, hostsToCompare(rep)[0].View, name)
 	}
+}
+
+func TestCauseComesBeforeTheMissingAPI(t *testing.T) {
+	setting := engine.Finding{Code: codes.Setting, What: "admin.conf has no current-context"}
+	noAPI := Proofs{Cluster: trust.View{Time: timestamp(noon), Problem: "EOF"}}
+	findings := concluded(trust.Held{}, []engine.Finding{setting}, &engine.StepReport{Outputs: noAPI})
+	require.Equal(t, []string{codes.Setting, codes.APIDown}, codesOf(findings))
 }
 
 func TestSilentKubeletIsExplained(t *testing.T) {

@@ -149,7 +149,7 @@ func (m master) try(t *testing.T, d damage, o *outcome) {
 	for found.code != 0 {
 		require.Less(t, o.pieces, mostAdvice, "the advice does not end: %v", found.findings)
 		require.NotEmpty(t, found.findings, "check exits with %d, but gives no advice", found.code)
-m.follow(t, slices.MinFunc(found.findings, engine.Finding.Compare), o) // Check prints this one first.
+		m.follow(t, slices.MinFunc(found.findings, engine.Finding.Compare), o) // Check prints this one first.
 		found = m.check(t)
 	}
 	require.NoError(t, m.refusal(t, d), "after the advice")
