@@ -147,6 +147,8 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		out.NextDue = timestamp(due)
 	}
 
+	wrongSettings := kube.WrongSettings(layout, found)
+	out.wrongInAdminConf = wrongInAdminConf(wrongSettings)
 	out.staleCopies = olderCopies(host.homeConfigs, found, now)
 	var copyWarnings []string
 	for _, c := range out.staleCopies {
@@ -177,7 +179,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 			a.unmanagedFindings(layout, unmanaged, now),
 			host.otherDistributions,
 			keyFindings,
-			settingFindings(layout, found),
+			settingFindings(layout, found, wrongSettings),
 			examine.Worker(layout, found),
 			examine.DirectoriesInTheWay(ctx, p, found),
 			examine.SharedFilesInTheWay(layout, found),

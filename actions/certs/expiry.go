@@ -48,6 +48,8 @@ type Expiry struct {
 	EtcdHost bool `expr:"etcd_host" doc:"whether the host is in the group etcd, and runs only etcd" json:"etcd_host,omitempty"`
 
 	staleCopies []staleCopy // These are the files of StaleCopies with their warnings. Logs do not have them.
+
+	wrongInAdminConf string // It is the text of the finding about a setting in admin.conf, or "". Logs do not have it.
 }
 
 // Certificate is one certificate of a host.

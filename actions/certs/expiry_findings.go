@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -270,13 +271,23 @@ func isAbandoned(layout kube.Layout, f kube.Found, now time.Time) bool {
 	return !hasReader && now.Sub(end) > abandonedAfter
 }
 
+// wrongInAdminConf says which setting kubectl refuses in admin.conf, or returns "".
+func wrongInAdminConf(settings []kube.WrongSetting) string {
+	for _, wrong := range settings {
+		if path.Base(wrong.Kubeconfig) == catalog.AdminConf {
+			return wrong.What
+		}
+	}
+	return ""
+}
+
 // settingFindings reports what is wrong with the configuration of the host, and with the groups of its certificates.
-func settingFindings(layout kube.Layout, found []kube.Found) []engine.Finding {
+func settingFindings(layout kube.Layout, found []kube.Found, wrongSettings []kube.WrongSetting) []engine.Finding {
 	findings := trust.BundledSigner(layout, found)
 	if what, cure := layout.RotationProblem(); what != "" {
 		findings = append(findings, engine.Finding{Code: codes.Setting, What: what, Cure: cure})
 	}
-	for _, wrong := range kube.WrongSettings(layout, found) {
+	for _, wrong := range wrongSettings {
 		findings = append(findings, engine.Finding{Code: codes.Setting, What: wrong.What}.With(wrong.Fix))
 	}
 	for _, f := range found {

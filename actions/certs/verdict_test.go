@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -89,11 +90,23 @@ func TestSymptomsWithAKnownCauseAreLeftOut(t *testing.T) {
 	}
 }
 
-func TestCauseComesBeforeTheMissingAPI(t *testing.T) {
-	setting := engine.Finding{Code: codes.Setting, What: "admin.conf has no current-context"}
+func TestOnlyAWrongAdminConfComesBeforeTheMissingAPI(t *testing.T) {
+	unrelated := engine.Finding{Code: codes.CertificateUnmanaged}
 	noAPI := Proofs{Cluster: trust.View{Time: timestamp(noon), Problem: "EOF"}}
-	findings := concluded(trust.Held{}, []engine.Finding{setting}, &engine.StepReport{Outputs: noAPI})
-	require.Equal(t, []string{codes.Setting, codes.APIDown}, codesOf(findings))
+	for name, want := range map[string][]string{
+		"admin.conf":     {codes.Setting, codes.APIDown, unrelated.Code},
+		"scheduler.conf": {codes.APIDown, unrelated.Code, codes.Setting},
+	} {
+		m := newMaster(t)
+		file := "/etc/kubernetes/" + name
+		m.Put(file, bytes.Replace(m.Files()[file].Data, []byte("server: https:"), []byte("server: http:"), 1))
+		checked := m.check(&CheckExpiry{})
+
+		rep := reportOf(&engine.StepReport{Outputs: checked.Outputs}, &engine.StepReport{Outputs: noAPI})
+		rep.Hosts["m1"].Findings = append([]engine.Finding{unrelated}, checked.Findings...)
+		Controller{}.conclude(rep)
+		require.Equal(t, want, codesOf(rep.Hosts["m1"].Findings), name)
+	}
 }
 
 func TestSilentKubeletIsExplained(t *testing.T) {

@@ -18,6 +18,8 @@ import (
 type WrongSetting struct {
 	What string
 	Fix  advice.Advice
+
+	Kubeconfig string // It is the file that clients refuse, or "" if the setting is elsewhere.
 }
 
 // WrongSettings returns the wrong settings of a host. found is the result of Examine.
@@ -30,7 +32,8 @@ func WrongSettings(l Layout, found []Found) (wrong []WrongSetting) {
 	for _, file := range l.managedKubeconfigs() {
 		if what, args := l.kubeconfigProblem(file, found); what != "" {
 			command := advice.Join(slices.Concat([]string{"kubectl", "--kubeconfig", file, "config"}, args)...)
-			wrong = append(wrong, WrongSetting{What: what, Fix: advice.Manual(display.Line(string(command)))})
+			fix := advice.Manual(display.Line(string(command)))
+			wrong = append(wrong, WrongSetting{What: what, Fix: fix, Kubeconfig: file})
 		}
 	}
 	if setting, ok := l.renamedHost(); ok {
