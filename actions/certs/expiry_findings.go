@@ -1,7 +1,6 @@
 package certs
 
 import (
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -271,10 +270,10 @@ func isAbandoned(layout kube.Layout, f kube.Found, now time.Time) bool {
 	return !hasReader && now.Sub(end) > abandonedAfter
 }
 
-// wrongInAdminConf says which setting kubectl refuses in admin.conf, or returns "".
+// wrongInAdminConf says which setting in admin.conf keeps a check from asking the API, or returns "".
 func wrongInAdminConf(settings []kube.WrongSetting) string {
 	for _, wrong := range settings {
-		if path.Base(wrong.Kubeconfig) == catalog.AdminConf {
+		if wrong.BlocksQueries {
 			return wrong.What
 		}
 	}

@@ -93,19 +93,26 @@ func TestSymptomsWithAKnownCauseAreLeftOut(t *testing.T) {
 func TestOnlyAWrongAdminConfComesBeforeTheMissingAPI(t *testing.T) {
 	unrelated := engine.Finding{Code: codes.CertificateUnmanaged}
 	noAPI := Proofs{Cluster: trust.View{Time: timestamp(noon), Problem: "EOF"}}
-	for name, want := range map[string][]string{
-		"admin.conf":     {codes.Setting, codes.APIDown, unrelated.Code},
-		"scheduler.conf": {codes.APIDown, unrelated.Code, codes.Setting},
+	const insecure = "insecure-skip-tls-verify: true\n    server: https:"
+	settingFirst := []string{codes.Setting, codes.APIDown, unrelated.Code}
+	outageFirst := []string{codes.APIDown, unrelated.Code, codes.Setting}
+	for name, c := range map[string]struct {
+		file, server string
+		want         []string
+	}{
+		"kubectl refuses admin.conf":         {"admin.conf", insecure, settingFirst},
+		"a check does not read this file":    {"scheduler.conf", insecure, outageFirst},
+		"a check names the server's address": {"admin.conf", "server: http:", outageFirst},
 	} {
 		m := newMaster(t)
-		file := "/etc/kubernetes/" + name
-		m.Put(file, bytes.Replace(m.Files()[file].Data, []byte("server: https:"), []byte("server: http:"), 1))
+		file := "/etc/kubernetes/" + c.file
+		m.Put(file, bytes.Replace(m.Files()[file].Data, []byte("server: https:"), []byte(c.server), 1))
 		checked := m.check(&CheckExpiry{})
 
 		rep := reportOf(&engine.StepReport{Outputs: checked.Outputs}, &engine.StepReport{Outputs: noAPI})
 		rep.Hosts["m1"].Findings = append([]engine.Finding{unrelated}, checked.Findings...)
 		Controller{}.conclude(rep)
-		require.Equal(t, want, codesOf(rep.Hosts["m1"].Findings), name)
+		require.Equal(t, c.want, codesOf(rep.Hosts["m1"].Findings), name)
 	}
 }
 

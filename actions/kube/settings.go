@@ -3,6 +3,7 @@ package kube
 import (
 	"crypto/x509"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
@@ -19,7 +20,7 @@ type WrongSetting struct {
 	What string
 	Fix  advice.Advice
 
-	Kubeconfig string // It is the file that clients refuse, or "" if the setting is elsewhere.
+	BlocksQueries bool // The setting keeps Certbook from asking the host's API server.
 }
 
 // WrongSettings returns the wrong settings of a host. found is the result of Examine.
@@ -33,7 +34,9 @@ func WrongSettings(l Layout, found []Found) (wrong []WrongSetting) {
 		if what, args := l.kubeconfigProblem(file, found); what != "" {
 			command := advice.Join(slices.Concat([]string{"kubectl", "--kubeconfig", file, "config"}, args)...)
 			fix := advice.Manual(display.Line(string(command)))
-			wrong = append(wrong, WrongSetting{What: what, Fix: fix, Kubeconfig: file})
+			// Certbook asks with admin.conf, but takes the server's address from the manifest.
+			blocksQueries := path.Base(file) == catalog.AdminConf && what != serverWithoutHTTPS(file)
+			wrong = append(wrong, WrongSetting{What: what, Fix: fix, BlocksQueries: blocksQueries})
 		}
 	}
 	if setting, ok := l.renamedHost(); ok {
@@ -86,7 +89,7 @@ func (l Layout) kubeconfigProblem(file string, found []Found) (what string, fix 
 	case config.CurrentContext == "" && len(config.Contexts) > 0:
 		return display.Message("%s has no current-context", file), []string{"use-context", config.Contexts[0].Name}
 	case !isHTTPS(cluster.Server) && l.httpsServer() != "":
-		return display.Message("the server in %s is no https URL", file), []string{"set-cluster", cluster.Name, "--server=" + l.httpsServer()}
+		return serverWithoutHTTPS(file), []string{"set-cluster", cluster.Name, "--server=" + l.httpsServer()}
 	case cluster.HasCA && cluster.CAFile != "":
 		return conflictingSettings(file, "certificate-authority-data", "certificate-authority"), embedCA
 	case cluster.Insecure && (cluster.HasCA || cluster.CAFile != ""):
@@ -99,6 +102,10 @@ func (l Layout) kubeconfigProblem(file string, found []Found) (what string, fix 
 		return display.Message("%s refers to %s, which lacks the CA in %s", file, input.Clip(cluster.CAFile), ca.Path), embedCA
 	}
 	return "", nil
+}
+
+func serverWithoutHTTPS(file string) string {
+	return display.Message("the server in %s is no https URL", file)
 }
 
 func conflictingSettings(file, setting, other string) string {
