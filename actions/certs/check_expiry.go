@@ -148,7 +148,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	}
 
 	wrongSettings := kube.WrongSettings(layout, found)
-	out.wrongInAdminConf = wrongInAdminConf(wrongSettings)
+	out.WrongInAdminConf = wrongInAdminConf(wrongSettings)
 	out.staleCopies = olderCopies(host.homeConfigs, found, now)
 	var copyWarnings []string
 	for _, c := range out.staleCopies {

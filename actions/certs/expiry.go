@@ -47,9 +47,10 @@ type Expiry struct {
 
 	EtcdHost bool `expr:"etcd_host" doc:"whether the host is in the group etcd, and runs only etcd" json:"etcd_host,omitempty"`
 
-	staleCopies []staleCopy // These are the files of StaleCopies with their warnings. Logs do not have them.
+	// WrongInAdminConf is the text of the finding about a setting that keeps a check from asking the API, or "".
+	WrongInAdminConf string `json:"-"`
 
-	wrongInAdminConf string // It is the text of the finding about a setting in admin.conf, or "". Logs do not have it.
+	staleCopies []staleCopy // These are the files of StaleCopies with their warnings. Logs do not have them.
 }
 
 // Certificate is one certificate of a host.

@@ -229,22 +229,7 @@ func (s hostSteps) correctFindings(ofSteps []engine.Finding, verdict trust.Verdi
 	}
 	s.preferRenewal(findings)
 	s.preferOtherSigner(findings, verdict)
-	return codes.MarkWarnings(s.withAdminConfBeforeAPIDown(findings))
-}
-
-// withAdminConfBeforeAPIDown lists a wrong setting in admin.conf right before the finding that no API server could be
-// asked, which it causes. Other findings stay behind that one, because a short report shows only the first ones.
-func (s hostSteps) withAdminConfBeforeAPIDown(findings []engine.Finding) []engine.Finding {
-	symptom := slices.IndexFunc(findings, func(f engine.Finding) bool { return f.Code == codes.APIDown })
-	cause := slices.IndexFunc(findings, func(f engine.Finding) bool {
-		return f.Code == codes.Setting && f.What == s.expiry.wrongInAdminConf
-	})
-	if symptom < 0 || cause < symptom {
-		return findings
-	}
-	setting := findings[cause]
-	findings = slices.Delete(findings, cause, cause+1)
-	return slices.Insert(findings, symptom, setting)
+	return codes.MarkWarnings(findings)
 }
 
 // isTakenCareOf reports whether a finding needs no attention, because the plan or what follows the run fixes it.

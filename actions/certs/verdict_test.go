@@ -90,29 +90,25 @@ func TestSymptomsWithAKnownCauseAreLeftOut(t *testing.T) {
 	}
 }
 
-func TestOnlyAWrongAdminConfComesBeforeTheMissingAPI(t *testing.T) {
-	unrelated := engine.Finding{Code: codes.CertificateUnmanaged}
-	noAPI := Proofs{Cluster: trust.View{Time: timestamp(noon), Problem: "EOF"}}
+func TestOnlyAWrongAdminConfKeepsACheckFromAsking(t *testing.T) {
 	const insecure = "insecure-skip-tls-verify: true\n    server: https:"
-	settingFirst := []string{codes.Setting, codes.APIDown, unrelated.Code}
-	outageFirst := []string{codes.APIDown, unrelated.Code, codes.Setting}
 	for name, c := range map[string]struct {
 		file, server string
-		want         []string
+		blocks       bool
 	}{
-		"kubectl refuses admin.conf":         {"admin.conf", insecure, settingFirst},
-		"a check does not read this file":    {"scheduler.conf", insecure, outageFirst},
-		"a check names the server's address": {"admin.conf", "server: http:", outageFirst},
+		"kubectl refuses admin.conf":         {"admin.conf", insecure, true},
+		"a check does not read this file":    {"scheduler.conf", insecure, false},
+		"a check names the server's address": {"admin.conf", "server: http:", false},
 	} {
 		m := newMaster(t)
 		file := "/etc/kubernetes/" + c.file
 		m.Put(file, bytes.Replace(m.Files()[file].Data, []byte("server: https:"), []byte(c.server), 1))
 		checked := m.check(&CheckExpiry{})
 
-		rep := reportOf(&engine.StepReport{Outputs: checked.Outputs}, &engine.StepReport{Outputs: noAPI})
-		rep.Hosts["m1"].Findings = append([]engine.Finding{unrelated}, checked.Findings...)
-		Controller{}.conclude(rep)
-		require.Equal(t, c.want, codesOf(rep.Hosts["m1"].Findings), name)
+		require.Equal(t, []string{codes.Setting}, codesOf(checked.Findings), name)
+		expiry, ok := checked.Outputs.(Expiry)
+		require.True(t, ok)
+		require.Equal(t, c.blocks, expiry.WrongInAdminConf == checked.Findings[0].What, name)
 	}
 }
 

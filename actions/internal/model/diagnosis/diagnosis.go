@@ -137,7 +137,28 @@ func diagnose(hosts, beyondLimit []Host, c Circumstances) Diagnosis {
 			d.Route = append(d.Route, step.Step)
 		}
 	}
+	for _, h := range hosts {
+		h.moveAdminConfBeforeAPIDown(d.Causes[h.Name])
+	}
 	return d
+}
+
+// moveAdminConfBeforeAPIDown puts a wrong setting in admin.conf right before the finding that no API server could be
+// asked, which it causes. Other findings stay behind that one, because a short report shows only the first ones.
+func (h Host) moveAdminConfBeforeAPIDown(causes []engine.Finding) {
+	if h.Expiry == nil {
+		return
+	}
+	outage := slices.IndexFunc(causes, func(f engine.Finding) bool { return f.Code == codes.APIDown })
+	setting := slices.IndexFunc(causes, func(f engine.Finding) bool {
+		return f.Code == codes.Setting && f.What == h.Expiry.WrongInAdminConf
+	})
+	if outage < 0 {
+		return
+	}
+	for i := setting; i > outage; i-- {
+		causes[i-1], causes[i] = causes[i], causes[i-1]
+	}
 }
 
 func (h Host) needsAttention() bool {

@@ -44,6 +44,25 @@ func TestRefusalIsFinalUnlessFilesExplainIt(t *testing.T) {
 	}
 }
 
+func TestWrongAdminConfComesBeforeAPIDown(t *testing.T) {
+	causes := func(wrongInAdminConf string, found ...string) (list []string) {
+		hosts := (&world{masters: []*machine{{name: "m1"}}}).observe()
+		hosts[0].Expiry.WrongInAdminConf = wrongInAdminConf
+		for _, code := range found {
+			hosts[0].Findings = append(hosts[0].Findings, finding(code, advice.Manual("look at "+code)))
+		}
+		for _, f := range Diagnose(hosts, Circumstances{}).Causes["m1"] {
+			list = append(list, f.Code)
+		}
+		return list
+	}
+	const outage, setting, other = codes.APIDown, codes.Setting, codes.CertificateUnmanaged
+	require.Equal(t, []string{setting, outage, other}, causes(setting, outage, other, setting))
+	require.Equal(t, []string{outage, other, setting}, causes("", outage, other, setting), "it is another setting")
+	require.Equal(t, []string{codes.Clock, setting}, causes(setting, outage, codes.Clock, setting),
+		"nothing moves if the outage is left out as a symptom")
+}
+
 func TestRepairWaitsForWhatMayGoAway(t *testing.T) {
 	runWith := func(code string) *engine.Report {
 		return &engine.Report{Hosts: map[string]*engine.HostReport{"m2": {Findings: []engine.Finding{{Code: code}}}}}
