@@ -128,6 +128,13 @@ func TestDamageOnRunningMasters(t *testing.T) {
 		}
 	}
 	m2 := func(script string) func() { return func() { shell(t, lab.Nodes[1], script) } }
+	removePKI := func(masters ...cluster.Node) func() {
+		return func() {
+			for _, n := range masters {
+				shell(t, n, "rm -r /etc/kubernetes/pki")
+			}
+		}
+	}
 	for _, c := range []struct {
 		name      string
 		damage    func()
@@ -138,6 +145,8 @@ func TestDamageOnRunningMasters(t *testing.T) {
 		{name: "another front-proxy-ca", damage: m2(again + "-subj /CN=front-proxy-ca -keyout front-proxy-ca.key -out front-proxy-ca.crt")},
 		{name: "etcd-ca made again", damage: func() { everywhere("etcd/ca", "etcd-ca") }},
 		{name: "ca made again", damage: func() { everywhere("ca", "kubernetes") }, remaining: "cluster-info has another or an expired CA"},
+		{name: "pki removed", damage: removePKI(lab.Nodes[1])},
+		{name: "pki removed twice", damage: removePKI(lab.Nodes[1], lab.Nodes[2])},
 	} {
 		ok := t.Run(c.name, func(t *testing.T) {
 			c.damage()

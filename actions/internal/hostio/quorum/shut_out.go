@@ -18,7 +18,8 @@ import (
 // members with certificates of the new CA, even after its files were repaired. They can only come back when it restarts.
 
 // RestartAdmitsEnough reports whether this host's etcd may restart although it is connected to too few members. It may
-// if enough other members run, and it refuses them only because it has not loaded their CA yet.
+// if enough other members run, and it refuses them only because it has not loaded their CA yet, or because its
+// container no longer sees its certificates.
 // q is what the member says of its connections. The answer is false if that cannot be found out.
 func RestartAdmitsEnough(ctx context.Context, h engine.Host, layout kube.Layout, q kube.Quorum) bool {
 	etcd, _ := layout.Pods.Component(kube.Etcd)
@@ -26,7 +27,10 @@ func RestartAdmitsEnough(ctx context.Context, h engine.Host, layout kube.Layout,
 	loaded := loadedCAs(ctx, h, peerAddress(etcd))
 	isLoaded := func(ca *x509.Certificate) bool { return slices.Contains(loaded, string(ca.RawSubject)) }
 	awaited := slices.DeleteFunc(slices.Clone(inFile), isLoaded)
-	if len(loaded) == 0 || len(awaited) == 0 {
+	if len(loaded) == 0 && !MountIsRemoved(ctx, h, layout) { // Without its files, it names no CA, and so all are awaited.
+		return false
+	}
+	if len(awaited) == 0 {
 		return false
 	}
 	running, shutOut := 0, 0

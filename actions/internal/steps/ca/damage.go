@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -13,7 +14,7 @@ import (
 // outage says which servers of a master are out of service because of its files.
 type outage struct {
 	stopped   map[string]bool // Its keys are the names of the CAs of etcd and of the API server.
-	etcdWorks bool            // The master's files are damaged, but its member of etcd is still healthy.
+	etcdWorks bool            // The master's files are damaged, but its member of etcd is healthy, and will see new ones.
 }
 
 // findOutage asks the servers of a master whose files are damaged, because a process goes on with the files that it
@@ -32,6 +33,6 @@ func findOutage(ctx context.Context, p engine.Probe, layout kube.Layout, found [
 	etcdIsDown := isDown(kube.Etcd)
 	return outage{
 		stopped:   map[string]bool{pki.EtcdCA: etcdIsDown || verdicts.TakeDown(kube.Etcd), pki.ClusterCA: isDown(kube.APIServer)},
-		etcdWorks: !etcdIsDown,
+		etcdWorks: !etcdIsDown && !quorum.MountIsRemoved(ctx, p, layout),
 	}
 }
