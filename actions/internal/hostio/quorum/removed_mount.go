@@ -2,12 +2,18 @@ package quorum
 
 import (
 	"context"
-	"path"
+	"embed"
 	"strings"
 
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/engine/script"
 )
+
+//go:embed scripts
+var scripts embed.FS
+
+var etcdMountsScript = script.Read(scripts, "etcd-mounts.sh")
 
 // MountIsRemoved reports whether this host's etcd member runs in a container whose directory of certificates was
 // removed on the host. Such a member keeps its connections and passes its health check. But it fails every new
@@ -21,27 +27,16 @@ func MountIsRemoved(ctx context.Context, p engine.Probe, layout kube.Layout) boo
 	if _, err := p.Handshake(ctx, peerAddress(etcd), ""); err == nil {
 		return false
 	}
-	for _, mountPoint := range removedMountsOfEtcd(ctx, p) {
+	out, err := p.Query(ctx, engine.Script("list the mounts of etcd", etcdMountsScript, p.Path("/proc")))
+	if err != nil {
+		return false
+	}
+	for _, mountPoint := range removedMounts(string(out.Stdout)) {
 		if strings.HasPrefix(etcd.Args.Value("peer-cert-file"), mountPoint+"/") {
 			return true
 		}
 	}
 	return false
-}
-
-// removedMountsOfEtcd returns the paths at which the etcd processes of a host mount something that was removed.
-func removedMountsOfEtcd(ctx context.Context, p engine.Probe) (mountPoints []string) {
-	programs, _ := p.ReadFiles(ctx, "/proc/[0-9]*/comm")
-	for _, program := range programs {
-		if string(program.Data) != "etcd\n" {
-			continue
-		}
-		tables, _ := p.ReadFiles(ctx, path.Join(path.Dir(program.Path), "mountinfo"))
-		for _, table := range tables {
-			mountPoints = append(mountPoints, removedMounts(string(table.Data))...)
-		}
-	}
-	return mountPoints
 }
 
 // removedMounts returns the mount points in a mountinfo file whose source Linux marks as removed.
