@@ -12,6 +12,7 @@ import (
 
 // awaitSpare waits until etcd can run without this member, unless the missing members wait for its restart.
 func (a *RestartContainer) awaitSpare(ctx context.Context, h engine.Host, layout kube.Layout, m kube.Manifest) error {
+	quorum.AwaitTurn(ctx, h, layout)
 	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
 	defer cancel()
 	return node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {

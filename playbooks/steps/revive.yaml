@@ -30,6 +30,7 @@ steps:
     timeout: 15m
 
   # A member that works is restarted later, and alone, if other masters depend on it.
+  # One whose directory of certificates was removed does not count as working.
   - id: etcd
     action: restart-container
     when: steps.chosen.down || not (steps?.own_cas?.etcd_works ?? false)

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"context"
 	"crypto/x509"
 	"testing"
 
@@ -20,10 +21,10 @@ const (
 )
 
 // masterWithProcess returns a master with a manifest of etcd and one process.
-func masterWithProcess(t *testing.T, c *clustertest.Cluster, program, mountinfo string) (*clustertest.Host, kube.Layout) {
+func masterWithProcess(t *testing.T, c *clustertest.Cluster, address, program, mountinfo string) (*clustertest.Host, kube.Layout) {
 	t.Helper()
-	h := c.Master("m1")
-	h.Put("/etc/kubernetes/manifests/etcd.yaml", clustertest.Manifest(kube.Etcd, "--listen-peer-urls=https://127.0.0.1:1",
+	h := c.Master(address)
+	h.Put("/etc/kubernetes/manifests/etcd.yaml", clustertest.Manifest(kube.Etcd, "--listen-peer-urls=https://"+address+":1",
 		"--peer-cert-file="+clustertest.PKI+"etcd/peer.crt", "--peer-trusted-ca-file="+clustertest.PKI+"etcd/ca.crt"))
 	h.Put("/proc/815/comm", []byte(program+"\n"))
 	h.Put("/proc/815/mountinfo", []byte(mountinfo))
@@ -46,7 +47,7 @@ func TestMountIsRemoved(t *testing.T) {
 		"another program has that mount": {"etcd-backup", removedMount, nil, false},
 		"another etcd has that mount":    {"etcd", removedMount, c.Etcd.Cert, false},
 	} {
-		h, layout := masterWithProcess(t, c, want.program, want.mountinfo)
+		h, layout := masterWithProcess(t, c, "127.0.0.1", want.program, want.mountinfo)
 		require.Equal(t, want.isRemoved, MountIsRemoved(t.Context(), runningMember{Host: h, shows: want.shows}, layout), name)
 	}
 }
@@ -55,19 +56,49 @@ func TestMountIsRemoved(t *testing.T) {
 func TestRestartAdmitsEnoughWithRemovedMount(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t)
-	valid := c.Leaf(c.Etcd, "peer").Cert
+	removed, layout := masterWithProcess(t, c, "127.0.0.1", "etcd", removedMount)
+	intact, _ := masterWithProcess(t, c, "127.0.0.2", "etcd", intactMount)
+	running, stopped := runningMember{Host: intact, shows: c.Leaf(c.Etcd, "peer").Cert}, runningMember{Host: intact}
 	for name, want := range map[string]struct {
-		mountinfo string
-		m2        *x509.Certificate
-		admits    bool
+		m1     engine.Host
+		m2, m3 runningMember
+		admits bool
 	}{
-		"m2 runs again":                 {removedMount, valid, true},
-		"m2 does not run yet":           {removedMount, nil, false},
-		"m1 fails for an unknown cause": {intactMount, valid, false},
+		"m2 runs again":                 {removed, running, running, true},
+		"m2 does not run yet":           {removed, stopped, running, false},
+		"m3 has the same fault":         {removed, running, runningMember{Host: removed}, true},
+		"m1 fails for an unknown cause": {intact, running, running, false},
 	} {
-		h, layout := masterWithProcess(t, c, "etcd", want.mountinfo)
-		others := map[string]engine.Probe{"m2": runningMember{Host: h, shows: want.m2}, "m3": runningMember{Host: h, shows: valid}}
-		got := RestartAdmitsEnough(t.Context(), runningMember{Host: h, others: others}, layout, kube.Quorum{Members: 3, Connected: 1, HasLeader: true})
+		m1 := runningMember{Host: want.m1, others: map[string]engine.Probe{"m2": want.m2, "m3": want.m3}}
+		got := RestartAdmitsEnough(t.Context(), m1, layout, kube.Quorum{Members: 3, Connected: 1, HasLeader: true})
 		require.Equal(t, want.admits, got, name)
 	}
+}
+
+// restartingMember is a master whose etcd fails some handshakes, and has then restarted.
+type restartingMember struct {
+	runningMember
+	failuresLeft int
+}
+
+func (m *restartingMember) Handshake(context.Context, string, string) ([][]byte, error) {
+	if m.failuresLeft == 0 {
+		return nil, nil
+	}
+	m.failuresLeft--
+	return nil, errNoCertificate
+}
+
+func TestAwaitTurn(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t)
+	first, _ := masterWithProcess(t, c, "127.0.0.1", "etcd", removedMount)
+	own, layout := masterWithProcess(t, c, "127.0.0.2", "etcd", removedMount)
+	last, _ := masterWithProcess(t, c, "127.0.0.3", "etcd", removedMount)
+	m1, m3 := &restartingMember{runningMember{Host: first}, 2}, &restartingMember{runningMember{Host: last}, 2}
+
+	AwaitTurn(t.Context(), runningMember{Host: own, others: map[string]engine.Probe{"m1": m1, "m3": m3}}, layout)
+
+	require.Zero(t, m1.failuresLeft, "it waits for the member with a lower address")
+	require.Equal(t, 2, m3.failuresLeft, "it does not wait for the member with a higher address")
 }

@@ -24,13 +24,13 @@ import (
 func RestartAdmitsEnough(ctx context.Context, h engine.Host, layout kube.Layout, q kube.Quorum) bool {
 	etcd, _ := layout.Pods.Component(kube.Etcd)
 	inFile, _ := layout.Chain(fileOfFlag(etcd, "peer-trusted-ca-file")) // A file that cannot be read admits nobody.
+	if MountIsRemoved(ctx, h, layout) {
+		return admittedAfterRestart(ctx, h, inFile) >= q.Needed()
+	}
 	loaded := loadedCAs(ctx, h, peerAddress(etcd))
 	isLoaded := func(ca *x509.Certificate) bool { return slices.Contains(loaded, string(ca.RawSubject)) }
 	awaited := slices.DeleteFunc(slices.Clone(inFile), isLoaded)
-	if len(loaded) == 0 && !MountIsRemoved(ctx, h, layout) { // Without its files, it names no CA, and so all are awaited.
-		return false
-	}
-	if len(awaited) == 0 {
+	if len(loaded) == 0 || len(awaited) == 0 {
 		return false
 	}
 	running, shutOut := 0, 0

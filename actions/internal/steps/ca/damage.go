@@ -14,7 +14,7 @@ import (
 // outage says which servers of a master are out of service because of its files.
 type outage struct {
 	stopped   map[string]bool // Its keys are the names of the CAs of etcd and of the API server.
-	etcdWorks bool            // The master's files are damaged, but its member of etcd is healthy, and will see new ones.
+	etcdWorks bool            // The master's files are damaged, but its member of etcd is healthy, and will see the restored files.
 }
 
 // findOutage asks the servers of a master whose files are damaged, because a process goes on with the files that it
