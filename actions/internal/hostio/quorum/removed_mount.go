@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/x509"
 	"embed"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,36 +48,44 @@ func MountIsRemoved(ctx context.Context, p engine.Probe, layout kube.Layout) boo
 // longestTurn ends the wait for another member, which the run may restart later or not at all.
 const longestTurn = time.Minute
 
-// AwaitTurn keeps members whose mounts were removed from stopping at the same moment, when each of them still
-// counts on the other for the quorum. Such a member waits until those with a lower peer address have stopped.
+// AwaitTurn keeps members whose mounts were removed from stopping together, when each of them still counts on the
+// other for the quorum. Such a member waits until those with a lower peer address accept connections.
 func AwaitTurn(ctx context.Context, p engine.Probe, layout kube.Layout) {
 	if !MountIsRemoved(ctx, p, layout) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, longestTurn)
-	defer cancel()
 	own, _ := layout.Pods.Component(kube.Etcd)
 	for name, other := range inrun.Of(p).OtherHosts(ctx, mayBeMaster) {
 		otherLayout, err := node.Survey(ctx, other)
 		theirs, _ := otherLayout.Pods.Component(kube.Etcd)
-		if err != nil || peerAddress(theirs) >= peerAddress(own) {
-			continue
+		address := peerAddress(theirs)
+		if err == nil && address != "" && address < peerAddress(own) {
+			awaitHandshake(ctx, name, other, address)
 		}
-		_ = node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) { // A timeout is no error.
-			return !MountIsRemoved(ctx, other, otherLayout), display.Message("the etcd member of %s restarts first", name), nil
-		})
 	}
 }
 
+// awaitHandshake waits until the etcd member of a host accepts connections, or until its turn is over.
+func awaitHandshake(ctx context.Context, name string, p engine.Probe, address string) {
+	ctx, cancel := context.WithTimeout(ctx, longestTurn)
+	defer cancel()
+	_ = node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) { // A timeout is no error.
+		_, err := p.Handshake(ctx, address, "")
+		return err == nil, display.Message("the etcd member of %s restarts first", name), nil
+	})
+}
+
 // admittedAfterRestart counts the other members that run, and so can connect to one whose mount was removed once it
-// has restarted. A member with the same fault counts too, because it needs the same restart.
+// has restarted. A member with the same fault counts too, if the play has reached its host and so restarts it.
 func admittedAfterRestart(ctx context.Context, p engine.Probe, cas []*x509.Certificate) (count int) {
-	for _, other := range inrun.Of(p).OtherHosts(ctx, mayBeMaster) {
+	run := inrun.Of(p)
+	for name, other := range run.OtherHosts(ctx, mayBeMaster) {
 		layout, err := node.Survey(ctx, other)
 		if err != nil {
 			continue
 		}
-		if kube.Leads(peerChain(ctx, other), cas) || MountIsRemoved(ctx, other, layout) {
+		restartsToo := slices.Contains(run.StartedHosts(), name) && MountIsRemoved(ctx, other, layout)
+		if restartsToo || kube.Leads(peerChain(ctx, other), cas) {
 			count++
 		}
 	}

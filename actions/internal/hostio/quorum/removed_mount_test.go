@@ -67,9 +67,10 @@ func TestRestartAdmitsEnoughWithRemovedMount(t *testing.T) {
 		"m2 runs again":                 {removed, running, running, true},
 		"m2 does not run yet":           {removed, stopped, running, false},
 		"m3 has the same fault":         {removed, running, runningMember{Host: removed}, true},
+		"m2 is in a later batch":        {removed, runningMember{Host: removed}, running, false},
 		"m1 fails for an unknown cause": {intact, running, running, false},
 	} {
-		m1 := runningMember{Host: want.m1, others: map[string]engine.Probe{"m2": want.m2, "m3": want.m3}}
+		m1 := runningMember{Host: want.m1, others: map[string]engine.Probe{"m2": want.m2, "m3": want.m3}, started: []string{"m1", "m3"}}
 		got := RestartAdmitsEnough(t.Context(), m1, layout, kube.Quorum{Members: 3, Connected: 1, HasLeader: true})
 		require.Equal(t, want.admits, got, name)
 	}

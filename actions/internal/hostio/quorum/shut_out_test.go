@@ -25,7 +25,11 @@ type runningMember struct {
 	inrun.Outside
 	shows  *x509.Certificate
 	others map[string]engine.Probe
+
+	started []string // The play has reached these hosts.
 }
+
+func (m runningMember) StartedHosts() []string { return m.started }
 
 func (m runningMember) Handshake(context.Context, string, string) ([][]byte, error) {
 	if m.shows == nil {
