@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"certbook/actions/internal/hostio/credentials/clustertest"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -25,6 +26,7 @@ func masterWithProcess(t *testing.T, c *clustertest.Cluster, address, program, m
 	t.Helper()
 	h := c.Master(address)
 	h.Put("/etc/kubernetes/manifests/etcd.yaml", clustertest.Manifest(kube.Etcd, "--listen-peer-urls=https://"+address+":1",
+		"--listen-metrics-urls=http://127.0.0.1:2",
 		"--peer-cert-file="+clustertest.PKI+"etcd/peer.crt", "--peer-trusted-ca-file="+clustertest.PKI+"etcd/ca.crt"))
 	h.Put("/proc/815/comm", []byte(program+"\n"))
 	h.Put("/proc/815/mountinfo", []byte(mountinfo))
@@ -73,6 +75,56 @@ func TestRestartAdmitsEnoughWithRemovedMount(t *testing.T) {
 		m1 := runningMember{Host: want.m1, others: map[string]engine.Probe{"m2": want.m2, "m3": want.m3}, started: []string{"m1", "m3"}}
 		got := RestartAdmitsEnough(t.Context(), m1, layout, kube.Quorum{Members: 3, Connected: 1, HasLeader: true})
 		require.Equal(t, want.admits, got, name)
+	}
+}
+
+// oldMember is a master whose etcd is older than 3.6, so that its metrics lack the number of members. It has no etcdctl.
+type oldMember struct {
+	*clustertest.Host
+	peers        string
+	otherMasters int
+}
+
+func (m oldMember) Get(context.Context, string) (engine.Response, error) {
+	return engine.Response{Body: []byte("etcd_server_has_leader 1\n" + m.peers)}, nil
+}
+
+func (m oldMember) RunView() inrun.View { return m }
+
+func (m oldMember) OtherHosts(_ context.Context, wanted func([]string, bool) bool) map[string]engine.Probe {
+	wanted([]string{"workers"}, true)
+	for range m.otherMasters {
+		wanted([]string{"masters"}, false)
+	}
+	return nil
+}
+
+func TestOldMemberWithRemovedMountKeepsTheQuorum(t *testing.T) {
+	t.Parallel()
+	const (
+		up   = `etcd_network_active_peers{Local="a",Remote="b"} 1` + "\n"
+		down = `etcd_network_active_peers{Local="a",Remote="c"} 0` + "\n"
+	)
+	c := clustertest.New(t)
+	for name, want := range map[string]struct {
+		mountinfo, peers string
+		otherMasters     int
+		mayStop          bool
+	}{
+		"both others run":                     {removedMount, up + up, 2, true},
+		"another member is down":              {removedMount, up + down, 2, false},
+		"another member was never connected":  {removedMount, up, 2, false},
+		"a member was replaced":               {removedMount, up + up + down, 2, true},
+		"one of five is down":                 {removedMount, up + up + up + down, 4, true},
+		"it is the only member":               {removedMount, "", 0, true},
+		"a local run sees both others":        {removedMount, up + up, 0, true},
+		"a local run sees one that is down":   {removedMount, up + down, 0, false},
+		"etcdctl fails for a different cause": {intactMount, up + down, 2, true},
+	} {
+		h, layout := masterWithProcess(t, c, "127.0.0.1", "etcd", want.mountinfo)
+		etcd, _ := layout.Pods.Component(kube.Etcd)
+		q := SeenBy(t.Context(), oldMember{h, want.peers, want.otherMasters}, layout, etcd)
+		require.Equal(t, want.mayStop, q.MayStop(), name)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -39,7 +40,19 @@ func SeenBy(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Mani
 		q = kube.QuorumOf(members, m.Args.Value("name"))
 		q.HasLeader = bytes.Contains(metrics, []byte("etcd_server_has_leader 1\n")) || slices.ContainsFunc(members, func(m kube.EtcdMember) bool { return m.Healthy })
 	}
+	if q.Members == 0 && MountIsRemoved(ctx, p, layout) { // etcdctl cannot connect to such a member.
+		q.Members = 1 + estimateOtherMembers(ctx, p, metrics)
+	}
 	return q
+}
+
+// estimateOtherMembers counts the other masters of the inventory. If it has none, it counts the members that this one
+// has been connected to since it started. That is the second choice, because the metrics keep a member that was removed.
+func estimateOtherMembers(ctx context.Context, p engine.Probe, metrics []byte) int {
+	if masters := inrun.CountOtherHosts(ctx, p, mayBeMaster); masters > 0 {
+		return masters
+	}
+	return bytes.Count(metrics, []byte("etcd_network_active_peers{"))
 }
 
 // withoutLearners removes the metrics about members that cannot vote. etcd counts them as peers, and
