@@ -86,7 +86,7 @@ type oldMember struct {
 }
 
 func (m oldMember) Get(context.Context, string) (engine.Response, error) {
-	return engine.Response{Body: []byte("etcd_server_has_leader 1\n" + m.peers)}, nil
+	return engine.Response{Body: []byte(m.peers)}, nil
 }
 
 func (m oldMember) RunView() inrun.View { return m }
@@ -111,15 +111,16 @@ func TestOldMemberWithRemovedMountKeepsTheQuorum(t *testing.T) {
 		otherMasters     int
 		mayStop          bool
 	}{
-		"both others run":                     {removedMount, up + up, 2, true},
-		"another member is down":              {removedMount, up + down, 2, false},
-		"another member was never connected":  {removedMount, up, 2, false},
-		"a member was replaced":               {removedMount, up + up + down, 2, true},
-		"one of five is down":                 {removedMount, up + up + up + down, 4, true},
-		"it is the only member":               {removedMount, "", 0, true},
-		"a local run sees both others":        {removedMount, up + up, 0, true},
-		"a local run sees one that is down":   {removedMount, up + down, 0, false},
-		"etcdctl fails for a different cause": {intactMount, up + down, 2, true},
+		"both others run":                           {removedMount, up + up, 2, true},
+		"another member is down":                    {removedMount, up + down, 2, false},
+		"another member was never connected":        {removedMount, up, 2, false},
+		"the inventory lacks a member that is down": {removedMount, up + down, 1, false},
+		"the metrics are empty":                     {removedMount, "", 2, false},
+		"one of five is down":                       {removedMount, up + up + up + down, 4, true},
+		"it is the only member":                     {removedMount, "", 0, true},
+		"a local run sees both others":              {removedMount, up + up, 0, true},
+		"a local run sees one that is down":         {removedMount, up + down, 0, false},
+		"etcdctl fails for a different cause":       {intactMount, up + down, 2, true},
 	} {
 		h, layout := masterWithProcess(t, c, "127.0.0.1", "etcd", want.mountinfo)
 		etcd, _ := layout.Pods.Component(kube.Etcd)

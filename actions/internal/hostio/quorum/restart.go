@@ -42,17 +42,17 @@ func SeenBy(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Mani
 	}
 	if q.Members == 0 && MountIsRemoved(ctx, p, layout) { // etcdctl cannot connect to such a member.
 		q.Members = 1 + estimateOtherMembers(ctx, p, metrics)
+		q.HasLeader = true // A member without metrics may have one.
 	}
 	return q
 }
 
-// estimateOtherMembers counts the other masters of the inventory. If it has none, it counts the members that this one
-// has been connected to since it started. That is the second choice, because the metrics keep a member that was removed.
+// estimateOtherMembers counts the other masters of the inventory, or the members that this one has ever been connected to.
+// It takes the larger number, because one that is too small would let the member stop while etcd needs it.
 func estimateOtherMembers(ctx context.Context, p engine.Probe, metrics []byte) int {
-	if masters := inrun.CountOtherHosts(ctx, p, mayBeMaster); masters > 0 {
-		return masters
-	}
-	return bytes.Count(metrics, []byte("etcd_network_active_peers{"))
+	masters := inrun.CountOtherHosts(ctx, p, mayBeMaster)
+	peers := bytes.Count(metrics, []byte("etcd_network_active_peers{"))
+	return max(masters, peers)
 }
 
 // withoutLearners removes the metrics about members that cannot vote. etcd counts them as peers, and
