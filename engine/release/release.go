@@ -8,7 +8,7 @@ import (
 )
 
 // Number is the number of this source. Between releases, it is that of the next one followed by -dev.
-const Number = "0.15.0-dev"
+const Number = "0.15.0"
 
 // Release is a commit that was released.
 type Release struct {
