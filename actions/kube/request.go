@@ -30,11 +30,35 @@ var plain = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9:._@/ -]*$`)
 // RequestConfig returns the openssl configuration for a request of the same certificate as
 // c, with a new key.
 func RequestConfig(c *x509.Certificate) ([]byte, error) {
-	subject, err := requestSubject(c.Subject)
+	extensions, err := extensionLines(c)
 	if err != nil {
 		return nil, err
 	}
-	extensions, err := extensionLines(c)
+	return requestConfig(c, extensions)
+}
+
+// RequestConfigWith is RequestConfig for a request with some extensions, which are copied byte for byte.
+// It never requests a CA.
+func RequestConfigWith(c *x509.Certificate, extensions []pkix.Extension) ([]byte, error) {
+	var lines strings.Builder
+	constraints := "critical, CA:FALSE"
+	for _, e := range extensions {
+		critical := ""
+		if e.Critical {
+			critical = "critical, "
+		}
+		if e.Id.String() == oidBasicConstraints {
+			constraints = critical + "CA:FALSE"
+		} else {
+			fmt.Fprintf(&lines, "%s = %sDER:%x\n", e.Id, critical, e.Value)
+		}
+	}
+	return requestConfig(c, "basicConstraints = "+constraints+"\n"+lines.String())
+}
+
+// requestConfig returns the configuration for the subject of c, and some lines with extensions.
+func requestConfig(c *x509.Certificate, extensions string) ([]byte, error) {
+	subject, err := requestSubject(c.Subject)
 	if err != nil {
 		return nil, err
 	}
@@ -213,7 +237,7 @@ func requested(req *x509.CertificateRequest) (*x509.Certificate, error) {
 				return nil, fmt.Errorf("extended key usage: %v", err)
 			}
 			for _, oid := range oids {
-				if u, ok := usageOfOID[oid.String()]; ok {
+				if u, ok := usageOfOID(oid); ok {
 					c.ExtKeyUsage = append(c.ExtKeyUsage, u)
 				} else {
 					c.UnknownExtKeyUsage = append(c.UnknownExtKeyUsage, oid)
@@ -232,10 +256,14 @@ func requested(req *x509.CertificateRequest) (*x509.Certificate, error) {
 	return c, nil
 }
 
-// usageOfOID has the extended key usages that Kubernetes uses.
-var usageOfOID = map[string]x509.ExtKeyUsage{
-	"1.3.6.1.5.5.7.3.1": x509.ExtKeyUsageServerAuth,
-	"1.3.6.1.5.5.7.3.2": x509.ExtKeyUsageClientAuth,
+// usageOfOID returns an extended key usage, if Go's parser of certificates knows it.
+func usageOfOID(oid asn1.ObjectIdentifier) (_ x509.ExtKeyUsage, isKnown bool) {
+	for usage := x509.ExtKeyUsageAny; usage <= x509.ExtKeyUsageMicrosoftKernelCodeSigning; usage++ {
+		if usage.OID().EqualASN1OID(oid) {
+			return usage, true
+		}
+	}
+	return 0, false
 }
 
 // SameRequest returns an error if a request is not for the same subject, names and usages as

@@ -95,9 +95,7 @@ func Send(ctx context.Context, h engine.Host, dir string, to controller.Exchange
 		if err != nil {
 			return have, fmt.Errorf("%s: %w", t.Name, err)
 		}
-		request := engine.Script("create a key and a request with openssl", requestScript, append([]string{h.Path(dir), t.Name}, key...)...)
-		request.Stdin = config
-		if _, err := h.Exec(ctx, request); err != nil {
+		if err := Create(ctx, h, dir, t.Name, config, key); err != nil {
 			return have, fmt.Errorf("%s: %w", t.Name, err)
 		}
 	}
@@ -113,4 +111,13 @@ func Send(ctx context.Context, h engine.Host, dir string, to controller.Exchange
 		}
 	}
 	return have, nil
+}
+
+// Create makes the request NAME.csr in dir. config is the configuration of openssl req, and keyArgs are its arguments
+// for the key.
+func Create(ctx context.Context, h engine.Host, dir, name string, config []byte, keyArgs []string) error {
+	request := engine.Script("create a key and a request with openssl", requestScript, append([]string{h.Path(dir), name}, keyArgs...)...)
+	request.Stdin = config
+	_, err := h.Exec(ctx, request)
+	return err
 }

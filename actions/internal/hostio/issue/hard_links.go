@@ -106,7 +106,7 @@ func (links hardLinks) run(ctx context.Context, h engine.Host, script engine.Com
 	return err
 }
 
-// install installs the files of a job. A certificate and its key keep their hard links only if they have
+// install installs the files of a job. A certificate and its new key keep their hard links only if they have
 // equally many. Otherwise somebody could be left with a new certificate and a copy of the old key, so the
 // other names keep the old content, and are reported.
 func (job Job) install(ctx context.Context, h engine.Host, files []engine.Copy) (findings []engine.Finding, err error) {
@@ -115,7 +115,7 @@ func (job Job) install(ctx context.Context, h engine.Host, files []engine.Copy) 
 		return nil, err
 	}
 	for _, r := range job.Requests {
-		if links[r.Path] == links[r.KeyPath] {
+		if r.KeepsKey || links[r.Path] == links[r.KeyPath] {
 			continue
 		}
 		if links[r.Path] > 0 {

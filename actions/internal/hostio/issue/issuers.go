@@ -23,8 +23,7 @@ type Signer struct {
 
 func (s *Signer) issue(ctx context.Context, h engine.Host, dir string, requests []Request) (drafts []draft, err error) {
 	for i, r := range requests {
-		keyFile := path.Join(dir, strconv.Itoa(i)+".key")
-		key, err := signer.NewKey(ctx, h, keyFile, r.Algorithm)
+		keyFile, key, err := r.provideKey(ctx, h, path.Join(dir, strconv.Itoa(i)+".key"))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", r.Name, err)
 		}
@@ -37,10 +36,19 @@ func (s *Signer) issue(ctx context.Context, h engine.Host, dir string, requests 
 	return drafts, nil
 }
 
+// provideKey returns the file and the public part of the key for the new certificate. A new key is made in newFile.
+func (r Request) provideKey(ctx context.Context, h engine.Host, newFile string) (file string, key []byte, err error) {
+	if r.KeepsKey {
+		return r.KeyPath, r.Previous.RawSubjectPublicKeyInfo, nil
+	}
+	key, err = signer.NewKey(ctx, h, newFile, r.Algorithm)
+	return newFile, key, err
+}
+
 // External is a CA elsewhere, which has answered the request for one certificate.
 type External struct {
 	Chain   []*x509.Certificate // its answer, the leaf first
-	KeyFile string              // the key that the host has made for the request
+	KeyFile string              // the key of the request
 }
 
 func (e *External) issue(context.Context, engine.Host, string, []Request) ([]draft, error) {

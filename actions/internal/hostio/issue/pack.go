@@ -64,6 +64,9 @@ func (r Request) packPair(ctx context.Context, h engine.Host, file string, d dra
 	} else if err := h.WriteFile(ctx, file, r.publicText(chain), engine.FileOptions{}); err != nil {
 		return nil, err
 	}
+	if r.KeepsKey {
+		return []engine.Copy{{Src: file, Dst: r.Path}}, nil
+	}
 	return []engine.Copy{{Src: d.keyFile, Dst: r.KeyPath}, {Src: file, Dst: r.Path}}, nil
 }
 

@@ -19,7 +19,7 @@ import (
 	"certbook/schema/display"
 )
 
-// Request asks for a new certificate, with a new key, in the place of an old one.
+// Request asks for a new certificate, usually with a new key, in the place of an old one.
 type Request struct {
 	kube.Found // the old certificate, which may be lost or damaged, and its files
 
@@ -35,6 +35,10 @@ type Request struct {
 	CAs       []*x509.Certificate // the CA's file; one of them must have signed the new certificate
 	Algorithm string              // the type of the new key, as signer.Algorithm names it
 	End       End
+
+	// KeepsKey asks for a certificate for the key of Previous, which stays in its file. Only [Signer] and
+	// [External] can do that, and not for a kubeconfig.
+	KeepsKey bool
 
 	// OldFileIsNoModel says that the old file is damaged, or has other names than Want. kubeadm copies the
 	// names from the file that it renews, so it must be given a stand-in for this one.

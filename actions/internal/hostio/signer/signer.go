@@ -44,7 +44,7 @@ func End(ca *x509.Certificate, now time.Time, validity time.Duration) time.Time 
 }
 
 // Issue returns a certificate for a public key (DER, as from NewKey) with the subject, names and usages
-// of like, which may be a template. It is no CA, and is valid from now to End.
+// of like, which may be a template with ExtraExtensions. It is no CA, and is valid from now to End.
 func (ca CA) Issue(ctx context.Context, like *x509.Certificate, key []byte, now time.Time, validity time.Duration) (*x509.Certificate, error) {
 	if now.After(ca.Cert.NotAfter) {
 		return nil, display.Errorf("CA %s expired on %s: renewing certificates does not help; run 'certbook run extend-ca'", ca.Cert.Subject.CommonName, ca.Cert.NotAfter.UTC().Format(time.DateOnly))
@@ -61,6 +61,7 @@ func (ca CA) IssueBetween(ctx context.Context, like *x509.Certificate, key []byt
 		RawSubject: like.RawSubject, Subject: like.Subject,
 		DNSNames: like.DNSNames, IPAddresses: like.IPAddresses, URIs: like.URIs, EmailAddresses: like.EmailAddresses,
 		KeyUsage: like.KeyUsage &^ x509.KeyUsageCertSign, ExtKeyUsage: like.ExtKeyUsage, UnknownExtKeyUsage: like.UnknownExtKeyUsage,
+		ExtraExtensions:       like.ExtraExtensions,
 		BasicConstraintsValid: true, NotBefore: from, NotAfter: until,
 	}, key)
 }

@@ -40,6 +40,8 @@ type Certificate struct {
 
 	servedLeaf *x509.Certificate // what that port serves; nil if unknown
 
+	neighbors neighbors // It is only known for a certificate that is about to be renewed or requested.
+
 	ca       authority
 	rotation *pki.Rotation     // the rotation in which the CA that has signed it goes; nil if there is none
 	bridge   *x509.Certificate // see cluster.successor
@@ -286,11 +288,14 @@ func (c *Certificate) checkSigning(ctx context.Context, hosts *cluster, look Loo
 	if err == nil {
 		err = c.planCopy(ctx, hosts, look)
 	}
+	if err == nil {
+		err = c.checkExtensions()
+	}
 	if err != nil {
 		return err
 	}
 	if c.entry.External {
-		if _, err := kube.RequestConfig(c.Leaf()); err != nil {
+		if _, err := c.requestConfig(); err != nil {
 			return refuse(err.Error(), display.Message("renew it by hand once, without that"))
 		}
 		return nil

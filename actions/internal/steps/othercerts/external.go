@@ -3,6 +3,9 @@ package othercerts
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -24,7 +27,7 @@ const requestsDir = engine.LockDir + "/requests"
 type exchange struct {
 	dir controller.Exchange
 
-	unsent   []kube.Found             // These have no request yet.
+	unsent   []*Certificate           // These have no request on the controller yet.
 	answered map[string]issue.Request // These can be installed. The key is the certificate's path.
 	findings []engine.Finding         // These wait for their CA.
 }
@@ -37,8 +40,8 @@ func (c *Certificate) asTarget() kube.Found {
 }
 
 // readExchange finds out how far the requests for some certificates are. It leaves out those that are not
-// external, or not due.
-func readExchange(ctx context.Context, p engine.Probe, dir string, certs []*Certificate, look Look) (exchange, error) {
+// external, or not due. listed are all certificates of the host.
+func readExchange(ctx context.Context, p engine.Probe, dir string, certs, listed []*Certificate, look Look) (exchange, error) {
 	x := exchange{dir: controller.Exchange(dir), answered: map[string]issue.Request{}}
 	certs = slices.DeleteFunc(slices.Clone(certs), func(c *Certificate) bool {
 		return !c.entry.External || c.Problem != nil || c.StateAt(look.Now, look.Before) == kube.OK
@@ -46,11 +49,7 @@ func readExchange(ctx context.Context, p engine.Probe, dir string, certs []*Cert
 	if len(certs) == 0 {
 		return x, nil
 	}
-	var targets []kube.Found
-	for _, c := range certs {
-		targets = append(targets, c.asTarget())
-	}
-	requests, err := csr.ReadRequests(ctx, p, requestsDir, targets)
+	requests, err := readRequests(ctx, p, certs)
 	if err != nil {
 		return x, err
 	}
@@ -58,18 +57,65 @@ func readExchange(ctx context.Context, p engine.Probe, dir string, certs []*Cert
 	if err != nil {
 		return x, err
 	}
-	for i, target := range targets {
-		sent, err := x.dir.Read(target.Name, ".csr")
+	for _, c := range certs {
+		if err := c.findNeighbors(ctx, p, listed); err != nil {
+			return x, err
+		}
+		name := c.entry.id()
+		sent, err := x.dir.Read(name, ".csr")
 		if err != nil {
 			return x, err
 		}
-		if requests.Problem(target) != "" || !bytes.Equal(sent, requests.Files[target.Name]) {
-			x.unsent = append(x.unsent, target)
+		key := c.requestedKey(requests)
+		if key == nil || !bytes.Equal(sent, requests.Files[name]) {
+			x.unsent = append(x.unsent, c)
 		} else {
-			x.takeAnswer(certs[i], answers, requests.Public[target.Name], look.Now)
+			x.takeAnswer(c, answers, key, look.Now)
 		}
 	}
 	return x, nil
+}
+
+// readRequests reads the requests that the host has for some certificates.
+func readRequests(ctx context.Context, p engine.Probe, certs []*Certificate) (csr.Requests, error) {
+	var targets []kube.Found
+	for _, c := range certs {
+		targets = append(targets, c.asTarget())
+	}
+	return csr.ReadRequests(ctx, p, requestsDir, targets)
+}
+
+// requestedKey returns the public key of the host's request for the certificate, or nil if it needs a new request.
+// A request for a new key stays valid if a neighbor appears, because the CA may have it already.
+func (c *Certificate) requestedKey(requests csr.Requests) []byte {
+	name := c.entry.id()
+	if requests.Problem(c.asTarget()) == "" {
+		return requests.Public[name]
+	}
+	request, err := kube.ParseRequest(requests.Files[name])
+	if err != nil || !c.neighbors.mayUseKey {
+		return nil
+	}
+	if !c.hasKey(request.RawSubjectPublicKeyInfo) || kube.SameRequest(request, c.Leaf()) != nil {
+		return nil
+	}
+	for _, wanted := range c.requestedExtensions() { // The request of the last renewal has this key too, but may lack these.
+		isWanted := func(e pkix.Extension) bool { return e.Id.Equal(wanted.Id) && bytes.Equal(e.Value, wanted.Value) }
+		if !slices.ContainsFunc(request.Extensions, isWanted) {
+			return nil
+		}
+	}
+	return request.RawSubjectPublicKeyInfo
+}
+
+// hasKey reports whether a public key is that of the certificate.
+func (c *Certificate) hasKey(key []byte) bool {
+	return bytes.Equal(key, c.Leaf().RawSubjectPublicKeyInfo)
+}
+
+// isNoOlderThan reports whether another certificate neither begins nor ends later than this one.
+func (c *Certificate) isNoOlderThan(other *x509.Certificate) bool {
+	return !other.NotBefore.After(c.Leaf().NotBefore) && !other.NotAfter.After(c.Leaf().NotAfter)
 }
 
 // takeAnswer adds the first answer that is as requested, or else a finding. key is that of the request.
@@ -82,6 +128,10 @@ func (x *exchange) takeAnswer(c *Certificate, answers csr.Answers, key []byte, n
 	}
 	for _, answer := range signed {
 		request := c.request()
+		request.KeepsKey = c.hasKey(key)
+		if request.KeepsKey && c.isNoOlderThan(answer.Certs[0]) { // This answer remains from an earlier renewal.
+			continue
+		}
 		request.CAs = c.ca.bundle
 		if kube.Leads(answer.Certs, c.ca.bundle) { // An intermediate CA in the answer may have signed it.
 			request.CAs = slices.Concat(c.ca.bundle, answer.Certs[1:])
@@ -90,7 +140,11 @@ func (x *exchange) takeAnswer(c *Certificate, answers csr.Answers, key []byte, n
 		}
 		findings := request.Judge(answer.Certs[0], key, now)
 		if !kube.HasFatal(findings) {
-			request.Issuer = &issue.External{Chain: answer.Certs, KeyFile: path.Join(requestsDir, name+".key")}
+			keyFile := path.Join(requestsDir, name+".key")
+			if request.KeepsKey {
+				keyFile = c.KeyPath
+			}
+			request.Issuer = &issue.External{Chain: answer.Certs, KeyFile: keyFile}
 			x.answered[c.Path] = request
 			return
 		}
@@ -108,20 +162,57 @@ func (x *exchange) takeAnswer(c *Certificate, answers csr.Answers, key []byte, n
 
 // changes describes the requests that are yet to be made.
 func (x exchange) changes() (list []engine.Change) {
-	for _, target := range x.unsent {
-		file := x.dir.File(target.Name, ".csr")
+	for _, c := range x.unsent {
+		file := x.dir.File(c.entry.id(), ".csr")
 		list = append(list, engine.Change{
-			Subject: target.Path, From: target.Expiry(), To: "requested", Controller: file,
-			Why: display.Message("an external CA must sign %s", file), Warnings: warnOfUnrequestedNames(target),
+			Subject: c.Path, From: c.Expiry(), To: "requested", Controller: file,
+			Why: display.Message("an external CA must sign %s", file),
 		})
 	}
 	return list
 }
 
-// send makes those requests.
+// send makes those requests, unless the host has them already, and copies them to the controller.
 func (x exchange) send(ctx context.Context, h engine.Host) error {
-	_, err := csr.Send(ctx, h, requestsDir, x.dir, x.unsent)
-	return err
+	requests, err := readRequests(ctx, h, x.unsent)
+	if err != nil {
+		return err
+	}
+	for _, c := range x.unsent {
+		if c.requestedKey(requests) != nil {
+			continue
+		}
+		if err := c.createRequest(ctx, h); err != nil {
+			return fmt.Errorf("%s: %w", c.Path, err)
+		}
+	}
+	if requests, err = readRequests(ctx, h, x.unsent); err != nil {
+		return err
+	}
+	for _, c := range x.unsent {
+		if c.requestedKey(requests) == nil {
+			return fmt.Errorf("%s: the new request is wrong: %s", c.Path, requests.Problem(c.asTarget()))
+		}
+		if err := x.dir.Write(c.entry.id(), ".csr", requests.Files[c.entry.id()]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// createRequest makes the request on the host, for a new key unless the old one must stay.
+func (c *Certificate) createRequest(ctx context.Context, h engine.Host) error {
+	config, err := c.requestConfig()
+	if err != nil {
+		return err
+	}
+	keyArgs := []string{"-key", h.Path(c.KeyPath)}
+	if !c.neighbors.mayUseKey {
+		if keyArgs, err = kube.RequestKeyArgs(c.Leaf()); err != nil {
+			return err
+		}
+	}
+	return csr.Create(ctx, h, requestsDir, c.entry.id(), config, keyArgs)
 }
 
 // requestOthers writes the signing requests. This changes nothing that is in use, so a playbook can do it
@@ -172,14 +263,17 @@ func (a *requestOthers) read(ctx context.Context, p engine.Probe) (exchange, err
 	if err != nil {
 		return exchange{}, err
 	}
-	return readExchange(ctx, p, a.Exchange, certs, look)
+	listed, err := a.List.read(ctx, p)
+	if err != nil {
+		return exchange{}, err
+	}
+	return readExchange(ctx, p, a.Exchange, certs, listed, look)
 }
 
 // Check implements engine.Action.
 func (a *requestOthers) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	x, err := a.read(ctx, p)
-	changes := x.changes()
-	return engine.Result{Changes: changes, Findings: x.findings, Warnings: warningsOf(changes)}, err
+	return engine.Result{Changes: x.changes(), Findings: x.findings}, err
 }
 
 // Apply implements engine.Applier.

@@ -61,20 +61,21 @@ func RenewSpec() engine.Spec {
 		Role:     engine.RoleRenewsDue,
 		Summary:  "renew your own services' certificates, then reload and verify the services",
 		Doc: `Each certificate that is due gets a new key, which stays on its host. It keeps its
-subject, SANs, usages and chain, and its files keep their owner, mode and links. The
+subject, SANs, extensions and chain, and its files keep their owner, mode and links. The
 CA signs on the host that has its key. For an external CA the step writes a CSR, and
 installs the certificate on a later run. The old files are saved for a rollback.
 
-Of the SANs, it keeps DNS names, IP addresses, URIs and email addresses. The plan and
-the run name any other SAN or extension that is lost, such as a CRL address.
+The key is kept if an unlisted certificate beside it uses that key; that certificate is
+a finding. The key is also kept if its directory is too large to search.
 
 Then each unit or container is reloaded once, and its port must serve the new
 certificate. After a rollback it is reloaded again.
 
 A certificate that cannot be renewed is a finding, and does not hold up the others.
-This happens if its key does not match, its CA has not signed it, or its port does
-not answer. For a host outside the control plane, a cluster CA does not sign API
-server SANs or Kubernetes users and groups, unless the entry allows it.`,
+This happens if its key does not match, its CA has not signed it, an extension cannot
+be kept, or its port does not answer. For a host outside the control plane, a cluster
+CA does not sign API server SANs or Kubernetes users and groups, unless the entry
+allows it.`,
 		Example: `- id: haproxy
   action: renew-other-certs
   with:
@@ -100,8 +101,7 @@ var (
 type work struct {
 	policy   policy
 	due      []*Certificate
-	copies   []*Certificate            // those whose ca_copy must change, one for each file
-	unlisted map[*Certificate][]string // the other certificates with the key of a due one
+	copies   []*Certificate // those whose ca_copy must change, one for each file
 	exchange exchange
 	findings []engine.Finding
 	warnings []string
@@ -127,7 +127,7 @@ func (a *renewOthers) findWork(ctx context.Context, p engine.Probe) (w work, err
 		w.policy = byRotation{renewal: expiry}
 	} else {
 		w.policy = expiry
-		if w.exchange, err = readExchange(ctx, p, a.Exchange, slices.DeleteFunc(slices.Clone(certs), isRenewed), look); err != nil {
+		if w.exchange, err = readExchange(ctx, p, a.Exchange, slices.DeleteFunc(slices.Clone(certs), isRenewed), certs, look); err != nil {
 			return w, err
 		}
 	}
@@ -150,13 +150,31 @@ func (a *renewOthers) findWork(ctx context.Context, p engine.Probe) (w work, err
 			w.copies = append(w.copies, c)
 		}
 	}
-	w.unlisted = map[*Certificate][]string{}
 	for _, c := range w.due {
-		if w.unlisted[c], err = c.findUnlisted(ctx, p, certs); err != nil {
+		if c.entry.External { // readExchange has found its neighbors.
+			continue
+		}
+		if err := c.findNeighbors(ctx, p, certs); err != nil {
 			return w, err
 		}
 	}
 	return w, nil
+}
+
+// keepsKey reports whether a due certificate is renewed with its old key.
+func (w work) keepsKey(c *Certificate) bool {
+	if request, isAnswered := w.exchange.answered[c.Path]; isAnswered {
+		return request.KeepsKey
+	}
+	return c.neighbors.mayUseKey
+}
+
+// leftBehind returns the findings about the unlisted certificates that have the key of a due one.
+func (w work) leftBehind() (findings []engine.Finding) {
+	for _, c := range w.due {
+		findings = append(findings, c.reportNeighbors(w.keepsKey(c))...)
+	}
+	return findings
 }
 
 // takes is about how long it takes to create a key and to sign a certificate.
@@ -165,11 +183,19 @@ const takes = 400 * time.Millisecond
 // changes describes the work for a plan.
 func (w work) changes() (list []engine.Change) {
 	for _, c := range w.due {
-		list = append(list, engine.Change{
-			Subject: c.Name, Path: c.Path, Also: issue.KeyFile(c.Found),
+		change := engine.Change{
+			Subject: c.Name, Path: c.Path,
 			From: c.Expiry(), To: "renewed", Why: w.policy.why(c), Before: c.Evidence(), Cost: node.KeepsAPI(takes),
-			Warnings: slices.Concat(w.warnOfLosses(c), w.warnOfUnlisted(c)),
-		})
+		}
+		if w.keepsKey(c) {
+			change.Warnings = c.warnOfUnsearched()
+		} else {
+			change.Also = issue.KeyFile(c.Found)
+		}
+		if answer, isExternal := w.exchange.answered[c.Path].Issuer.(*issue.External); isExternal {
+			change.Warnings = append(change.Warnings, c.warnOfLosses(answer.Chain[0])...)
+		}
+		list = append(list, change)
 	}
 	for _, c := range w.copies {
 		list = append(list, engine.Change{
@@ -183,6 +209,14 @@ func (w work) changes() (list []engine.Change) {
 	return list
 }
 
+// warningsOf returns the warnings of some changes.
+func warningsOf(changes []engine.Change) (warnings []string) {
+	for _, change := range changes {
+		warnings = append(warnings, change.Warnings...)
+	}
+	return warnings
+}
+
 // MayRestart implements engine.Restarter.
 func (a *renewOthers) MayRestart() []string { return a.restartedServices() }
 
@@ -193,7 +227,7 @@ func (a *renewOthers) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	if err != nil {
 		return engine.Result{}, err
 	}
-	res := engine.Result{Changes: w.changes(), Done: a.done, Findings: slices.Concat(w.findings, a.findings), Outputs: renewal{a.renewed}}
+	res := engine.Result{Changes: w.changes(), Done: a.done, Findings: slices.Concat(w.findings, w.leftBehind(), a.findings), Outputs: renewal{a.renewed}}
 	res.Warnings = slices.Concat(a.reloader.warnings, a.warnings, w.warnings, warningsOf(res.Changes))
 	if !a.Reload {
 		return res, nil
@@ -255,7 +289,7 @@ func (a *renewOthers) replace(ctx context.Context, h engine.Host, w work) error 
 	if err != nil {
 		return err
 	}
-	a.findings = append(a.findings, result.Findings...)
+	a.findings = slices.Concat(a.findings, w.leftBehind(), result.Findings)
 	for i, c := range w.due {
 		fresh := result.New[i]
 		a.done = append(a.done, engine.Change{
@@ -285,7 +319,10 @@ func (c *Certificate) request() issue.Request {
 // signedRequest is request for a CA whose key a host has.
 func (c *Certificate) signedRequest(dates pki.Dates) issue.Request {
 	request := c.request()
-	request.Issuer = &issue.Signer{CA: c.ca.CA, Dates: dates}
+	template := *c.Leaf()
+	template.ExtraExtensions = copiedExtensions(c.Leaf())
+	request.Issuer = &issue.Signer{CA: c.ca.CA, Dates: dates, Template: &template}
+	request.KeepsKey = c.neighbors.mayUseKey
 	request.CAs = []*x509.Certificate{c.ca.Cert}
 	request.Algorithm, _ = signer.Algorithm(c.Leaf().RawSubjectPublicKeyInfo) // checkFiles has checked it.
 	request.End = issue.EndsAsAsked

@@ -1,23 +1,16 @@
 package othercerts
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/x509"
-	"errors"
-	"path"
-	"slices"
-	"strings"
 
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/kube"
-	"certbook/actions/kube/certificate"
 	"certbook/engine"
 	"certbook/schema/display"
 )
 
-// A renewal replaces a key. This file finds the other certificates that would lose theirs by that.
+// A renewal replaces a key. This file finds the listed certificates that would lose theirs by that.
 
 // isDue reports whether a renewal or a rotation would replace the certificate.
 func (c *Certificate) isDue(look Look) bool {
@@ -104,70 +97,3 @@ func readTargets(ctx context.Context, p engine.Probe, paths []string) (map[strin
 func inodeOf(f record.Found) string { return f.Device + ":" + f.Inode.Number }
 
 func realPath(f engine.File) string { return cmp.Or(f.Target, f.Path) }
-
-// findUnlisted returns the certificates beside c or its key that have the same key, and that no entry lists. A file
-// with its own copy of the key does not count.
-func (c *Certificate) findUnlisted(ctx context.Context, p engine.Probe, listed []*Certificate) ([]string, error) {
-	dirs := []string{path.Dir(c.KeyPath), path.Dir(c.Path)}
-	keyFiles, err := p.ReadFiles(ctx, c.KeyPath)
-	if err != nil {
-		return nil, err
-	}
-	for _, f := range append(keyFiles, c.file) {
-		dirs = append(dirs, path.Dir(realPath(f)))
-	}
-	files, err := readCertsIn(ctx, p, slices.Compact(slices.Sorted(slices.Values(dirs))))
-	if err != nil {
-		return nil, err
-	}
-	hasSameKey := func(other *x509.Certificate) bool {
-		return bytes.Equal(other.RawSubjectPublicKeyInfo, c.Leaf().RawSubjectPublicKeyInfo)
-	}
-	var names, own []string
-	for name, f := range files {
-		chain, _ := certificate.ParseChain(f.Data) // A damaged file has nothing to lose.
-		if slices.ContainsFunc(chain, hasSameKey) && !HoldsPrivateKey(f) && name != c.Path {
-			names = append(names, name)
-		}
-	}
-	if len(names) == 0 {
-		return nil, nil
-	}
-	for _, other := range listed {
-		own = append(own, other.Path)
-	}
-	targets, err := readTargets(ctx, p, slices.Concat(names, own))
-	isListed := map[string]bool{} // It goes by inode. Package issue looks after the links to a listed file.
-	for _, name := range own {
-		isListed[inodeOf(targets[name])] = true
-	}
-	slices.Sort(names)
-	return slices.DeleteFunc(names, func(name string) bool { return isListed[inodeOf(targets[name])] }), err
-}
-
-// readCertsIn returns the PEM certificates directly in some directories. No other file leaves the host.
-func readCertsIn(ctx context.Context, p engine.Probe, dirs []string) (map[string]engine.File, error) {
-	var names []string
-	for _, dir := range dirs {
-		out, err := p.Query(ctx, engine.Command{Argv: []string{
-			"find", "-L", p.Path(dir), "-maxdepth", "1", "-type", "f", "-size", "-1024k", "!", "-name", "*\n*",
-			"-exec", "grep", "-l", "-e", "-----BEGIN CERTIFICATE-----", "--", "{}", "+",
-		}})
-		if err != nil && !errors.As(err, new(*engine.ExitError)) { // grep fails if it finds nothing.
-			return nil, err
-		}
-		for line := range strings.Lines(string(out.Stdout)) {
-			names = append(names, path.Join(dir, path.Base(strings.TrimSuffix(line, "\n"))))
-		}
-	}
-	return record.ReadFiles(ctx, p, names)
-}
-
-// warnOfUnlisted names the certificates that will no longer match the key of c.
-func (w work) warnOfUnlisted(c *Certificate) []string {
-	if len(w.unlisted[c]) == 0 {
-		return nil
-	}
-	return []string{display.Message("the new key in %s does not match %s; if a service uses that, replace it by the new certificate in %s",
-		c.KeyPath, record.Names(w.unlisted[c]), c.Path)}
-}

@@ -2,7 +2,6 @@ package othercerts
 
 import (
 	"os/exec"
-	"slices"
 	"testing"
 	"time"
 
@@ -71,29 +70,4 @@ func TestSharedKey(t *testing.T) {
 			s.shell(t, `for d in web vip; do [ "$(openssl x509 -in $d/tls.crt -noout -pubkey)" = "$(openssl pkey -in $d/tls.key -pubout)" ]; done`)
 		})
 	}
-}
-
-func TestPlanAndRunNameACertificateThatLosesItsKey(t *testing.T) {
-	s := newSite(t)
-	old := kubetest.Issue(t, s.siteCA, server(t, "web.example"))
-	step := s.renewal(t, old, Entry{})
-	step.Certificates = []Entry{entryIn("/etc/web")}
-	for file, text := range map[string][]byte{
-		"web/tls.crt":   slices.Concat(old.PEM(), s.siteCA.PEM()),
-		"keys/tls.key":  old.KeyPEM(t),
-		"web/cert.pem":  old.PEM(),
-		"keys/leaf":     old.PEM(),
-		"web/whole.pem": slices.Concat(old.PEM(), old.KeyPEM(t)),
-		"web/ca.crt":    s.siteCA.PEM(),
-	} {
-		nodetest.Put(t, s.at("/etc/"+file), string(text), 0o600)
-	}
-	s.shell(t, "ln -s ../keys/tls.key web/; ln -s tls.crt web/symbolic; ln web/tls.crt web/hard")
-
-	plan, err := step.Check(t.Context(), s.lb)
-	require.NoError(t, err)
-	require.Len(t, plan.Warnings, 1)
-	require.Contains(t, plan.Warnings[0], "the new key in /etc/web/tls.key does not match /etc/keys/leaf, /etc/web/cert.pem;")
-	require.Equal(t, plan.Warnings, nodetest.RunStep(t, step, s.lb).Warnings)
-	s.shell(t, "cmp web/tls.crt web/symbolic")
 }
