@@ -188,7 +188,7 @@ func (h *Host) becomeRoot(ctx context.Context, opt SSHOptions) error {
 	}
 
 	h.sudo = nil
-	hello, err := h.greet(ctx)
+	hello, err := h.greet(ctx, refusal)
 	if err != nil {
 		return failedAt(StageLogin, err)
 	}

@@ -108,6 +108,23 @@ func TestNoCommands(t *testing.T) {
 	}
 }
 
+// TestForcedCommandOfACloudImage has a command that names the right user, and ends later or sooner than the login may take.
+func TestForcedCommandOfACloudImage(t *testing.T) {
+	const answer = "Please log in as ubuntu."
+	for _, ending := range []string{"cat >/dev/null", "exit 142", "exit 0"} {
+		t.Run(ending, func(t *testing.T) {
+			t.Parallel()
+			server := hosttest.SSHD(t, hosttest.SSHDOptions{Config: []string{"ForceCommand echo " + answer + "; echo; " + ending}})
+			for _, user := range []string{"root", shellUser(t, "/bin/sh", "")} {
+				opt := server.Options()
+				opt.User, opt.Sudo, opt.ConnectTimeout = user, host.SudoAuto, 5*time.Second
+				_, err := host.Dial(t.Context(), opt)
+				require.ErrorContains(t, err, answer, user)
+			}
+		})
+	}
+}
+
 // TestLoginShells sends every byte, and what shells treat specially, through each kind of login shell.
 func TestLoginShells(t *testing.T) {
 	t.Parallel()

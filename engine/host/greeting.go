@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,15 +33,16 @@ func parseGreeting(text string) (greeting, bool) {
 	return greeting{root: uid == "0", now: now, identity: identity{hostname, machineID}}, err == nil
 }
 
-// greet runs greeting.sh, and explains why that is not possible.
-func (h *Host) greet(ctx context.Context) (greeting, error) {
+// greet runs greeting.sh, and explains why that is not possible. earlierAnswer is what the host has printed in the place
+// of an earlier command, which may have used up the time.
+func (h *Host) greet(ctx context.Context, earlierAnswer string) (greeting, error) {
 	stdout, stderr := &limitedBuffer{limit: maxGreeting}, &limitedBuffer{limit: maxGreeting}
 	code, err := h.open(ctx, scriptCall{text: greetingScript}, process{stdout: stdout, stderr: stderr})
-	if err != nil {
-		return greeting{}, fmt.Errorf("first command: %w", err)
-	}
 	text, _ := stdout.close()
 	reason, _ := stderr.close()
+	if err != nil {
+		return greeting{}, withHostsAnswer(fmt.Errorf("first command: %w", err), cmp.Or(string(reason), earlierAnswer))
+	}
 	hello, ok := parseGreeting(string(text))
 	switch {
 	case code != 0 && len(reason) == 0:
@@ -52,4 +54,12 @@ func (h *Host) greet(ctx context.Context) (greeting, error) {
 		return greeting{}, errors.New("first command: unexpected output")
 	}
 	return hello, nil
+}
+
+// withHostsAnswer puts what the host has printed before an error. A cloud image names the right user there.
+func withHostsAnswer(err error, answer string) error {
+	if answer == "" {
+		return err
+	}
+	return display.Errorf("the host answers %q; %w", answer, err)
 }

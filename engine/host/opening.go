@@ -208,19 +208,23 @@ func (s *startup) finish() bool {
 	}
 	text := bytes.TrimSpace(s.stderrHead.Bytes())
 	switch {
+	case len(text) == 0: // nologin and the forced commands of cloud images print the reason on standard output.
+		text = beginningOf(s.stdoutHead.Bytes())
 	case s.prompt != nil:
 		text = withoutArguments(bytes.ReplaceAll(text, s.prompt, nil))
 	case s.sudo:
 		text = withoutArguments(text)
-	default: // A login shell may repeat the whole script, so only its first line is kept.
-		if len(text) == 0 {
-			text = bytes.TrimSpace(s.stdoutHead.Bytes()) // nologin prints the reason there.
-		}
-		text, _, _ = bytes.Cut(text, []byte("\n"))
-		text = text[:min(len(text), 200)]
+	default:
+		text = beginningOf(text)
 	}
 	if len(text) > 0 {
 		_, _ = s.stderr.Write(text)
 	}
 	return false
+}
+
+// beginningOf returns the first line of what a login shell has printed, because it may repeat the whole script.
+func beginningOf(output []byte) []byte {
+	line, _, _ := bytes.Cut(bytes.TrimSpace(output), []byte("\n"))
+	return line[:min(len(line), 200)]
 }

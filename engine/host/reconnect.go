@@ -117,7 +117,7 @@ func (l *link) logInAgain(ctx context.Context) (*remote, error) {
 // share a host key, and an address may move between them. Nothing is changed before this is known.
 func (h *Host) checkSameMachine(ctx context.Context, r *remote) error {
 	unproven := &Host{name: h.name, user: h.user, sudo: h.sudo, timeout: h.timeout, transport: r}
-	hello, err := unproven.greet(ctx)
+	hello, err := unproven.greet(ctx, "")
 	if err != nil {
 		return err
 	}
