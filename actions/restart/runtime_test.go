@@ -15,7 +15,7 @@ import (
 func TestDeadRuntime(t *testing.T) {
 	const said = `dial unix /run/containerd/containerd.sock: connect: connection refused`
 	for tool, asked := range map[string]string{
-		"crictl": "crictl --runtime-endpoint unix:///run/containerd/containerd.sock ps -o json: exit status 1: " + said,
+		"crictl": "crictl --runtime-endpoint unix:///run/containerd/containerd.sock --image-endpoint unix:///run/containerd/containerd.sock ps -o json: exit status 1: " + said,
 		"ctr":    "list the containers with ctr: exit status 1: " + said,
 	} {
 		t.Run(tool, func(t *testing.T) {

@@ -30,7 +30,7 @@ func TestSandboxAnswersLikeCrictl(t *testing.T) {
 	onLab := func(line string) string { return shell(t, lab.Nodes[0], line) }
 
 	t.Run("json", func(t *testing.T) {
-		const line = "crictl --runtime-endpoint unix:///run/containerd/containerd.sock ps -o json"
+		const line = "crictl --runtime-endpoint unix:///run/containerd/containerd.sock --image-endpoint unix:///run/containerd/containerd.sock ps -o json"
 		emulated := fieldsOfJSON(t, onSandbox(line))
 		require.NotEmpty(t, emulated)
 		assert.Subset(t, fieldsOfJSON(t, onLab(line)), emulated)

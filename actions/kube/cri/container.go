@@ -102,14 +102,20 @@ func seconds(grace time.Duration) string {
 	return strconv.Itoa(int(max(grace, 0).Round(time.Second) / time.Second))
 }
 
+// crictlWithImages begins a command that also connects to the image service. Without the second flag, crictl would
+// take that socket from /etc/crictl.yaml, which may still name the one of an earlier runtime.
+func crictlWithImages(endpoint string) []string {
+	return []string{"crictl", "--runtime-endpoint", endpoint, "--image-endpoint", endpoint}
+}
+
 // CrictlPSArgv returns the command that lists the running containers.
 func CrictlPSArgv(endpoint string) []string {
-	return []string{"crictl", "--runtime-endpoint", endpoint, "ps", "-o", "json"}
+	return append(crictlWithImages(endpoint), "ps", "-o", "json")
 }
 
 // CrictlExecArgv returns the command that runs a program in a container.
 func CrictlExecArgv(endpoint, id string, argv ...string) []string {
-	return append([]string{"crictl", "--runtime-endpoint", endpoint, "exec", id}, argv...)
+	return slices.Concat(crictlWithImages(endpoint), []string{"exec", id}, argv)
 }
 
 // CrictlStopArgv returns the command that stops a container. Without a grace period, crictl

@@ -283,7 +283,8 @@ esac
 func TestRuntimeArgv(t *testing.T) {
 	line := func(argv []string) string { return strings.Join(argv, " ") }
 	const e = "unix:///run/containerd/containerd.sock"
-	require.Equal(t, "crictl --runtime-endpoint "+e+" ps -o json", line(CrictlPSArgv(e)))
+	require.Equal(t, "crictl --runtime-endpoint "+e+" --image-endpoint "+e+" ps -o json", line(CrictlPSArgv(e)))
+	require.Equal(t, "crictl --runtime-endpoint "+e+" --image-endpoint "+e+" exec abc true", line(CrictlExecArgv(e, "abc", "true")))
 	require.Equal(t, "crictl --runtime-endpoint "+e+" stop -t 30 abc", line(CrictlStopArgv(e, "abc", 30*time.Second)))
 	require.Equal(t, "docker ps --quiet --no-trunc --filter label=io.kubernetes.pod.namespace=kube-system", line(DockerPSArgv()))
 	require.Equal(t, "docker stop -t 0 abc", line(DockerStopArgv("abc", -time.Second)))

@@ -225,11 +225,15 @@ func (n *FakeNode) runEtcdctl(id string, argv []string) (engine.Output, error) {
 }
 
 func (n *FakeNode) crictl(_ context.Context, c engine.Command) (engine.Output, error) {
-	if c.Argv[3] == "stop" {
-		return engine.Output{}, n.stop(c.Argv[len(c.Argv)-1])
+	args := c.Argv[1:]
+	for strings.HasPrefix(args[0], "--") {
+		args = args[2:]
 	}
-	if c.Argv[3] == "exec" {
-		return n.runEtcdctl(c.Argv[4], c.Argv[5:])
+	if args[0] == "stop" {
+		return engine.Output{}, n.stop(args[len(args)-1])
+	}
+	if args[0] == "exec" {
+		return n.runEtcdctl(args[1], args[2:])
 	}
 	var list []map[string]any
 	for _, c := range n.Containers {

@@ -65,6 +65,7 @@ var answers = []answer{
 	{"crictl ps -q --name absent", ``, 0},
 	{"crictl ps -o json --name etcd | grep pod.name.:", ` *"io.kubernetes.pod.name": "etcd-m1",\n`, 0},
 	{"crictl --runtime-endpoint " + runtimeEndpoint + " ps -o json | grep -c CONTAINER_RUNNING", `4\n`, 0},
+	{"crictl -r " + runtimeEndpoint + " --image-endpoint " + runtimeEndpoint + " ps -q", `(\w{64}\n){4}`, 0},
 	{"crictl --runtime-endpoint " + runtimeEndpoint + " ps -o json --name etcd | grep -c CONTAINER_RUNNING", `1\n`, 0},
 	{"id=$(crictl ps | awk '/scheduler/ {print $1}'); crictl stop -t 60 $id", `\w{13}\n`, 0},
 	{"crictl stop nothing", ``, 1},

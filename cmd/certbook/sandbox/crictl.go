@@ -20,11 +20,11 @@ import (
 // runtimeEndpoint is the socket of the container runtime in the kubelet's configuration.
 const runtimeEndpoint = "unix:///run/containerd/containerd.sock"
 
-// withoutEndpoint removes the flag that names the master's runtime. crictl only takes it before the command.
+// withoutEndpoint removes the flags that name the master's runtime. crictl only takes them before the command.
 func withoutEndpoint(args []string) []string {
 	for count := range min(len(args), 3) {
-		if matchesAll(`(-r|--runtime-endpoint)[= ]unix://(/var)?/run/containerd/containerd\.sock`, strings.Join(args[:count], " ")) {
-			return args[count:]
+		if matchesAll(`(-r|--runtime-endpoint|-i|--image-endpoint)[= ]unix://(/var)?/run/containerd/containerd\.sock`, strings.Join(args[:count], " ")) {
+			return withoutEndpoint(args[count:])
 		}
 	}
 	return args

@@ -20,7 +20,7 @@ import (
 var shortcuts = map[string]string{
 	"kubeadm": `[ "$*" = "version -o short" ] && echo ` + Version + " && exit\n",
 	"crictl": `list=$CERTBOOK_ROOT/` + containerList + `
-[ "$*" = "--runtime-endpoint ` + runtimeEndpoint + ` ps -o json" ] && [ -f "$list" ] && exec cat "$list"
+[ "$*" = "--runtime-endpoint ` + runtimeEndpoint + ` --image-endpoint ` + runtimeEndpoint + ` ps -o json" ] && [ -f "$list" ] && exec cat "$list"
 `,
 }
 

@@ -2,10 +2,11 @@
 # Stands in for crictl on a light host. Each running container has the files ID.json and ID.pid in /run/light.
 #
 #	crictl.sh [--runtime-endpoint URL] [--timeout TIME] version
-#	crictl.sh [--runtime-endpoint URL] ps -o json
+#	crictl.sh [--runtime-endpoint URL] [--image-endpoint URL] ps -o json
 #	crictl.sh [--runtime-endpoint URL] stop -t SECONDS ID
-#	crictl.sh [--runtime-endpoint URL] exec ID PROGRAM ARGUMENT...
+#	crictl.sh [--runtime-endpoint URL] [--image-endpoint URL] exec ID PROGRAM ARGUMENT...
 [ "$1" != --runtime-endpoint ] || shift 2
+[ "$1" != --image-endpoint ] || shift 2
 [ "$1" != --timeout ] || shift 2
 case $1 in
 version) echo "RuntimeName: containerd" ;;
