@@ -282,11 +282,29 @@ func (m Manifest) HealthURLs() []string {
 	return []string{url}
 }
 
-// urlOnMetricsPort returns the URL of a path at the first address at which etcd serves metrics, or "".
+// urlOnMetricsPort returns the URL of a path at an address at which etcd serves metrics, or "". It prefers http,
+// because https needs a client certificate.
 func (m Manifest) urlOnMetricsPort(urlPath string) string {
-	for _, raw := range m.Args.List("listen-metrics-urls") {
-		if u := parseListenURL(raw); u != nil {
-			return (&url.URL{Scheme: u.Scheme, Host: reachableAddress(u), Path: urlPath}).String()
+	for _, scheme := range []string{"http", "https"} {
+		if server := m.listenURL("listen-metrics-urls", scheme); server != "" {
+			return server + urlPath
+		}
+	}
+	return ""
+}
+
+// HTTPURL returns the URL at which a member of etcd answers HTTP requests from the same host, or "". That is its client
+// URL, unless --listen-client-http-urls leaves only gRPC there.
+func (m Manifest) HTTPURL() string {
+	const flag = "listen-client-http-urls"
+	return cmp.Or(m.listenURL(flag, "https"), m.listenURL(flag, "http"), m.ClientURL())
+}
+
+// listenURL returns the first URL in a flag that has this scheme, for connections from the same host, or "".
+func (m Manifest) listenURL(flag, scheme string) string {
+	for _, raw := range m.Args.List(flag) {
+		if u := parseListenURL(raw); u != nil && u.Scheme == scheme {
+			return (&url.URL{Scheme: scheme, Host: reachableAddress(u)}).String()
 		}
 	}
 	return ""

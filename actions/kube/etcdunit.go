@@ -82,7 +82,7 @@ func etcdConfiguration(data []byte) Args {
 		add("peer-"+file, "peer-transport-security", file)
 	}
 	for _, setting := range []string{"name", "initial-cluster", "listen-client-urls", "advertise-client-urls", "listen-metrics-urls",
-		"listen-peer-urls", "initial-advertise-peer-urls"} {
+		"listen-client-http-urls", "listen-peer-urls", "initial-advertise-peer-urls"} {
 		add(setting, setting)
 	}
 	return out

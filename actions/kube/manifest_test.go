@@ -152,6 +152,20 @@ func TestAddresses(t *testing.T) {
 	require.Equal(t, "http://127.0.0.1:2381/health", e.HealthURL())
 	e.Args = Args{"--listen-metrics-urls=unixs://10.0.0.1:2381,http://10.0.0.1,https://10.0.0.1:2382"}
 	require.Equal(t, "https://10.0.0.1:2382/health", e.HealthURL(), "the first that can be requested")
+	e.Args = Args{"--listen-metrics-urls=https://10.0.0.1:2382,http://127.0.0.1:2381"}
+	require.Equal(t, "http://127.0.0.1:2381/health", e.HealthURL(), "https would need a client certificate")
+}
+
+func TestHTTPURLOfEtcd(t *testing.T) {
+	for separate, want := range map[string]string{
+		"":                     "https://127.0.0.1:2379",
+		"https://0.0.0.0:2382": "https://127.0.0.1:2382",
+		"http://10.0.0.1:2380": "http://10.0.0.1:2380",
+		"http://10.0.0.1:2380,https://10.0.0.1:2382": "https://10.0.0.1:2382",
+	} {
+		m := Manifest{Component: Etcd, Args: Args{"--listen-client-urls=https://0.0.0.0:2379", "--listen-client-http-urls=" + separate}}
+		require.Equal(t, want, m.HTTPURL(), separate)
+	}
 }
 
 func TestParsePods(t *testing.T) {

@@ -79,3 +79,22 @@ func TestRenewalOfEtcdUnits(t *testing.T) {
 	host.Must(t, "kubectl --kubeconfig /etc/kubernetes/admin.conf create configmap after-the-renewal")
 	host.Must(t, "certbook check")
 }
+
+// TestEtcdUnitWithASeparateHTTPPort has a member whose client port speaks only gRPC. The API server's certificate must
+// still be proven there, and one that etcd refuses must not pass.
+func TestEtcdUnitWithASeparateHTTPPort(t *testing.T) {
+	host := startWithEtcdUnits(t)
+	host.Must(t, "echo ETCD_LISTEN_CLIENT_HTTP_URLS=https://127.0.0.1:2385 >>/etc/etcd.env && systemctl restart etcd")
+	host.AwaitHealthy(t)
+
+	host.Must(t, "certbook run systemd-etcd --yes")
+	host.Must(t, "openssl s_client -connect 127.0.0.1:2379 </dev/null | openssl x509 -checkend 31000000")
+
+	host.Write(t, "/root/verify.yaml", []byte(
+		"{version: 1, name: verify, plays: [{name: verify, hosts: all, steps: [{id: verify, action: verify-etcd-certs, with: {within: 3s}}]}]}"))
+	host.Must(t, "certbook run /root/verify.yaml --yes")
+	host.Must(t, "cd "+kubesprayDir+" && openssl req -x509 -key node-m1-key.pem -subj /CN=stranger -out node-m1.pem")
+	refused := host.Run(t, "certbook run /root/verify.yaml --yes")
+	require.NotZero(t, refused.Code)
+	require.Contains(t, refused.Stdout+refused.Stderr, "asked with "+kubesprayDir+"node-m1.pem")
+}

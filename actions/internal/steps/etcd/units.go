@@ -54,7 +54,11 @@ func (u unit) newerCA(ctx context.Context, p engine.Probe, layout kube.Layout) s
 // health returns the proof that the member accepts its own pair and has a quorum, or the problem.
 func (u unit) health(ctx context.Context, p engine.Probe, layout kube.Layout) (proof, problem string) {
 	pair := kube.EtcdPair{Cert: u.Args.Value("cert-file"), Key: u.Args.Value("key-file")}
-	return healthy(ctx, p, layout.EtcdDir().CA(), pair, u.ClientURL())
+	proof, err := healthy(ctx, p, layout.EtcdDir().CA(), pair, u.HTTPURL())
+	if err != nil {
+		return "", err.Error()
+	}
+	return proof, ""
 }
 
 // prove returns the proofs that the member is healthy and serves the files on disk, up to the first problem.

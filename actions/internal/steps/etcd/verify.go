@@ -1,11 +1,7 @@
 package etcd
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"fmt"
-	"strings"
 	"time"
 
 	"certbook/actions/kube"
@@ -77,7 +73,7 @@ func (a *verifyEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 		}
 	}
 	if api := layout.Etcd; api.CertFile != "" && len(res.Changes) == 0 {
-		note(healthy(ctx, p, api.CAFile, kube.EtcdPair{Cert: api.CertFile, Key: api.KeyFile}, api.Endpoints...))
+		note(acceptsAPIServer(ctx, p, api.CAFile, kube.EtcdPair{Cert: api.CertFile, Key: api.KeyFile}, api.Endpoints))
 	}
 	return res, ctx.Err()
 }
@@ -96,44 +92,4 @@ func (a *verifyEtcd) Apply(ctx context.Context, h engine.Host) error {
 		}
 		return err == nil, "", err
 	})
-}
-
-// healthy returns the proof that one of the members accepts a pair and has a quorum, or the problem of the first.
-func healthy(ctx context.Context, p engine.Probe, ca string, pair kube.EtcdPair, urls ...string) (proof, problem string) {
-	for _, url := range urls {
-		body, err := ask(ctx, p, url, ca, pair)
-		if err == nil && bytes.Contains(body, []byte(`"health":"true"`)) {
-			return "accepts " + pair.Cert + " at " + url + ", and has a quorum", ""
-		}
-		if err == nil {
-			err = fmt.Errorf("not healthy: %s", node.FirstWords(body))
-		}
-		problem = cmp.Or(problem, fmt.Sprintf("%s, asked with %s: %v", url, pair.Cert, err))
-	}
-	return "", cmp.Or(problem, "no URL of etcd is known")
-}
-
-// askTimeout is longer than a member waits for its quorum.
-const askTimeout = 20 * time.Second
-
-// ask returns what a member answers to /health, over a new connection with a pair. The key stays on the
-// host, where only members have etcdctl.
-func ask(ctx context.Context, p engine.Probe, url, ca string, pair kube.EtcdPair) ([]byte, error) {
-	address, ok := strings.CutPrefix(url, "https://")
-	if !ok {
-		return nil, fmt.Errorf("%q is not an https URL", url)
-	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	out, err := p.Query(ctx, engine.Command{Purpose: "openssl s_client", Server: url, Stdin: []byte("GET /health HTTP/1.0\r\n\r\n"), Argv: []string{
-		"openssl", "s_client", "-quiet", "-verify", "8", "-verify_return_error", "-connect", strings.TrimSuffix(address, "/"),
-		"-CAfile", p.Path(ca), "-cert", p.Path(pair.Cert), "-key", p.Path(pair.Key),
-	}})
-	if _, body, ok := bytes.Cut(out.Stdout, []byte("\r\n\r\n")); ok && bytes.HasPrefix(out.Stdout, []byte("HTTP/")) {
-		return body, nil // openssl may not like how the connection ends
-	}
-	if err == nil {
-		err = fmt.Errorf("no answer: %s", node.FirstWords(out.Stderr))
-	}
-	return nil, err
 }
