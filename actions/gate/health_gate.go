@@ -300,23 +300,16 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 	if a.EtcdUnit && !master {
 		return nil
 	}
-	var leases []kube.Lease
-	err := node.Parallel(
-		func() error {
-			answers, err := node.QueryCluster(ctx, p, g.layout, kube.ServersPath)
-			if err == nil {
-				g.pods, err = kube.ParseServerPods(answers[0], api.SecurePort())
-			}
-			for _, pod := range g.pods {
-				g.out.Servers = append(g.out.Servers, pod.Address)
-			}
-			return err
-		},
-		func() (err error) {
-			leases, err = kubeapi.List(ctx, p, g.layout, systemLeases, kube.ParseLeases)
-			return err
-		},
-	)
+	leases, err := g.readCluster(ctx, p, api)
+	if master && kubeapi.IsForbidden(err) { // An API server refuses even admin.conf until it has loaded its RBAC rules.
+		if problem := node.HealthProblem(ctx, p, node.Authorities(g.layout, api), api.HealthURL()); problem != "" {
+			g.isDown = true
+			g.missed = []string{strings.TrimPrefix(api.Server(), "https://")}
+			g.problem("the API server on this host is not ready: %s", problem)
+			return nil
+		}
+		leases, err = g.readCluster(ctx, p, api) // It may have become ready in the meantime.
+	}
 	if errors.Is(err, node.ErrNoCluster) {
 		return nil
 	}
@@ -364,6 +357,28 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 		}
 	}
 	return nil
+}
+
+// readCluster notes the API servers that the cluster knows, and returns the leases.
+func (g *gate) readCluster(ctx context.Context, p engine.Probe, api kube.Manifest) (leases []kube.Lease, err error) {
+	g.out.Servers = nil
+	err = node.Parallel(
+		func() error {
+			answers, err := node.QueryCluster(ctx, p, g.layout, kube.ServersPath)
+			if err == nil {
+				g.pods, err = kube.ParseServerPods(answers[0], api.SecurePort())
+			}
+			for _, pod := range g.pods {
+				g.out.Servers = append(g.out.Servers, pod.Address)
+			}
+			return err
+		},
+		func() (err error) {
+			leases, err = kubeapi.List(ctx, p, g.layout, systemLeases, kube.ParseLeases)
+			return err
+		},
+	)
+	return leases, err
 }
 
 // lease says why a lease is stale, or "". Even with a wrong clock, a lease that is renewed

@@ -5,7 +5,6 @@ import (
 	"path"
 	"strings"
 
-	"certbook/actions/internal/hostio/excerpt"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -49,12 +48,12 @@ func QueryCluster(ctx context.Context, p engine.Probe, layout kube.Layout, paths
 	var ask []func() error
 	for i, path := range paths {
 		ask = append(ask, func() (err error) {
-			answers[i], err = client.Get(ctx, path)
+			answers[i], err = client.GetBriefly(ctx, path)
 			return err
 		})
 	}
 	if err := Parallel(ask...); err != nil {
-		return nil, excerpt.Failure("kubectl get --raw", err)
+		return nil, err
 	}
 	return answers, nil
 }

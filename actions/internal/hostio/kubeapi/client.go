@@ -123,7 +123,7 @@ func IsNotFound(err error) bool {
 // IsForbidden reports whether the API server has refused a request that the user has no right to make.
 func IsForbidden(err error) bool {
 	var exit *engine.ExitError
-	return errors.As(err, &exit) && strings.Contains(exit.Stderr, "(Forbidden)")
+	return errors.As(err, &forbiddenError{}) || errors.As(err, &exit) && strings.Contains(exit.Stderr, "(Forbidden)")
 }
 
 // IsOutdated reports whether the API server has refused a change because somebody else has changed or created the

@@ -37,7 +37,7 @@ func configMapPath(namespace, name string) string {
 
 // ConfigMapChanged returns when a ConfigMap was last changed. The time is zero if the API server has no record of that.
 func (c Client) ConfigMapChanged(ctx context.Context, namespace, name string) (last time.Time, err error) {
-	response, err := c.getBriefly(ctx, configMapPath(namespace, name))
+	response, err := c.GetBriefly(ctx, configMapPath(namespace, name))
 	if err != nil {
 		return last, err
 	}
@@ -59,7 +59,7 @@ func (c Client) ConfigMapChanged(ctx context.Context, namespace, name string) (l
 
 // ConfigMap returns a ConfigMap of the cluster, or an empty one if there is none with that name.
 func (c Client) ConfigMap(ctx context.Context, namespace, name string) (ConfigMap, error) {
-	response, err := c.getBriefly(ctx, configMapPath(namespace, name))
+	response, err := c.GetBriefly(ctx, configMapPath(namespace, name))
 	if err != nil {
 		return ConfigMap{}, err
 	}

@@ -24,14 +24,21 @@ func List[T any](ctx context.Context, host engine.Probe, layout kube.Layout, pat
 	if err != nil {
 		return nil, err
 	}
-	return followPages(path, parse, func(page string) ([]byte, error) { return client.getBriefly(ctx, page) })
+	return followPages(path, parse, func(page string) ([]byte, error) { return client.GetBriefly(ctx, page) })
 }
 
-// getBriefly is Get with an error that is short enough for a finding.
-func (c Client) getBriefly(ctx context.Context, path string) ([]byte, error) {
+// GetBriefly is Get with an error that is short enough for a finding.
+func (c Client) GetBriefly(ctx context.Context, path string) ([]byte, error) {
 	response, err := c.Get(ctx, path)
-	return response, excerpt.Failure("kubectl get --raw", err)
+	brief := excerpt.Failure("kubectl get --raw", err)
+	if IsForbidden(err) {
+		return response, forbiddenError{brief}
+	}
+	return response, brief
 }
+
+// forbiddenError is a shortened error for which IsForbidden still holds.
+type forbiddenError struct{ error }
 
 // followPages is [List] for a caller that gets each page itself. If a page fails, it returns the error together
 // with the items of the pages before.
