@@ -170,6 +170,7 @@ const (
 // The remaining optional methods are only for Certbook's own actions. internal/contract/optional.go describes them.
 type (
 	rehearser    = contract.Rehearser[Probe]                  // It tells before its turn that it would fail.
+	reserver     = contract.Reserver[Host, Change]            // It takes a place that other hosts may want.
 	startChecker = contract.StartChecker[Probe, Host, Change] // It tells whether a process would start again.
 	stateKeeper  = contract.StateKeeper[Probe]                // Its rollback needs the state from before the run.
 	noteTaker    = contract.NoteTaker[Host]                   // It keeps notes on the host for later runs.

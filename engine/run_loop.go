@@ -53,6 +53,9 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 		}
 		defer release()
 	}
+	if res.Changes, err = s.reserve(ctx, action, res.Changes); err != nil {
+		return false, res, err
+	}
 	if err := s.logIntent(ctx, res.Changes); err != nil {
 		return false, res, err
 	}
@@ -125,6 +128,19 @@ func (s *stepRun) prepare(ctx context.Context, prepare preparation) error {
 	host := s.recorder()
 	host.locking = true // The lock must not record this as a change.
 	return s.reconnector.despiteCuts(ctx, func() error { return prepare(s.collectWarnings(ctx), host) })
+}
+
+// reserve returns the changes with the paths that they really get, so that the log has those. See [reserver].
+func (s *stepRun) reserve(ctx context.Context, action Action, changes []Change) ([]Change, error) {
+	r, ok := action.(reserver)
+	if !ok {
+		return changes, nil
+	}
+	err := s.prepare(ctx, func(ctx context.Context, h Host) (err error) {
+		changes, err = r.Reserve(ctx, h)
+		return err
+	})
+	return changes, err
 }
 
 // logIntent puts on stable storage what the step is about to change. After an error, it must not be changed.

@@ -79,6 +79,7 @@ func (s *stepRun) findOldRuns(ctx context.Context) (savesIn string, dirs []strin
 	firstRun := run.operation()
 	return savesIn, slices.DeleteFunc(dirs, func(dir string) bool {
 		itsRun, _, _ := strings.Cut(strings.TrimPrefix(dir, savesIn+"/"), "/")
+		itsRun, _, _ = strings.Cut(itsRun, "@") // In a shared directory, the name of the host may follow.
 		isNeededForRollback := firstRun <= itsRun && itsRun <= run.ID
 		isTakenByEarlierStep := slices.ContainsFunc(s.h.reports, func(r *StepReport) bool { return slices.Contains(r.Removed, dir) })
 		return isNeededForRollback || isTakenByEarlierStep

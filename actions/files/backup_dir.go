@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/backups"
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
@@ -28,7 +29,7 @@ import (
 // BackupDir copies a directory tree to a backup on the same host.
 type BackupDir struct {
 	Src  string `yaml:"src" required:"true" examples:"[/etc/kubernetes]" doc:"the directory to copy"`
-	Dest string `yaml:"dest" required:"true" examples:"[/var/backups/certbook]" doc:"the directory for all backups; the copy is DEST/RUN/SRC, with each / in SRC replaced by @"`
+	Dest string `yaml:"dest" required:"true" examples:"[/var/backups/certbook]" doc:"the directory for all backups; the copy is DEST/RUN/SRC, with each / in SRC replaced by @; if another host has taken RUN, this one gets RUN@HOST"`
 	Run  string `yaml:"run" default:"${run.id}" doc:"name of the subdirectory for this run; names must sort by time, and an existing backup is never replaced"`
 	Keep int    `yaml:"keep" default:"10" doc:"how many backups of src to keep, including this one; 0 for no limit"`
 
@@ -38,6 +39,8 @@ type BackupDir struct {
 
 	workspace engine.Workspace
 	warnings  []string // The first Check finds them.
+	dir       string   // It is the directory of the run that the host has, or would get.
+	isClaimed bool     // Reserve has made sure that no other host gets dir.
 	made      bool
 	isReused  bool     // An earlier attempt has made the copy, and was rolled back.
 	grown     []string // files that grew while they were copied
@@ -84,6 +87,8 @@ var (
 	_ engine.Reverter                  = (*BackupDir)(nil)
 	_ engine.Validator                 = (*BackupDir)(nil)
 	_ contract.Rehearser[engine.Probe] = (*BackupDir)(nil)
+
+	_ contract.Reserver[engine.Host, engine.Change] = (*BackupDir)(nil)
 )
 
 // Validate implements engine.Validator.
@@ -110,7 +115,7 @@ func (a *BackupDir) Validate() error {
 	return refusal.ForNewRuns(cmp.Or(lookup.CheckLiteral("src", a.Src), lookup.CheckLiteral("dest", a.Dest)))
 }
 
-func (a *BackupDir) runDir() string { return path.Join(a.Dest, a.Run) }
+func (a *BackupDir) runDir() string { return cmp.Or(a.dir, path.Join(a.Dest, a.Run)) }
 
 func (a *BackupDir) target() string {
 	return path.Join(a.runDir(), nameOfBackup(a.Src))
@@ -128,12 +133,12 @@ func (a *BackupDir) partial() string {
 
 // Check implements engine.Action. A directory with the target's name is a complete backup.
 func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	out := Backup{Path: a.target()}
-	exists, err := exist(ctx, p, a.Src, a.target())
+	hasSource, hasCopy, err := a.findCopy(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
 	}
-	if !exists[0] {
+	out := Backup{Path: a.target()}
+	if !hasSource {
 		return engine.Result{}, noDirectory(ctx, p, "src", a.Src)
 	}
 	warnings, err := a.warnOfEtcdData(ctx, p)
@@ -141,17 +146,16 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		return engine.Result{}, err
 	}
 	if !a.made {
-		if a.warnings, err = a.warnOfArguments(ctx, p, exists[1]); err != nil {
+		if a.warnings, err = a.warnOfArguments(ctx, p, hasCopy); err != nil {
 			return engine.Result{}, err
 		}
 	}
 	warnings = append(warnings, a.warnings...)
 
 	// Only a step that is applied has the later commands watched. So it is applied again after its rollback.
-	a.isReused = exists[1] && slices.Contains(inrun.Of(p).Resumed().RolledBack, a.workspace.Step)
-	if !exists[1] || a.isReused && !a.made {
-		return engine.Result{Outputs: out, Warnings: warnings, Changes: []engine.Change{{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
-			Why: display.Message("as a copy for recovering manually"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}}}, nil
+	a.isReused = hasCopy && slices.Contains(inrun.Of(p).Resumed().RolledBack, a.workspace.Step)
+	if !hasCopy || a.isReused && !a.made {
+		return engine.Result{Outputs: out, Warnings: warnings, Changes: a.changes()}, nil
 	}
 	counted, err := p.Query(ctx, engine.Script("count the files", countScript, p.Path(a.target())))
 	if err == nil {
@@ -172,6 +176,32 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		res.Done = []engine.Change{{Subject: a.Src, Backup: a.target(), To: display.Message("copied to %s, %d files, verified; %s", a.target(), out.Files, replaced.KeptUntil(now, a.Keep, a.KeepFor.Std()))}}
 	}
 	return res, nil
+}
+
+// findCopy chooses the directory of the run, and reports whether the source and this host's copy exist.
+func (a *BackupDir) findCopy(ctx context.Context, p engine.Probe) (hasSource, hasCopy bool, err error) {
+	isOwn := a.isClaimed
+	if !isOwn {
+		if a.dir, isOwn, err = backups.Find(ctx, p, a.Dest, a.Run); err != nil {
+			return false, false, err
+		}
+	}
+	exists, err := exist(ctx, p, a.Src, a.target())
+	if err != nil {
+		return false, false, err
+	}
+	hasSource, hasCopy = exists[0], exists[1]
+	if hasCopy && !isOwn { // Either an earlier release has made it, or another host since the marks were read.
+		before := a.dir
+		a.dir, _, err = backups.Find(ctx, p, a.Dest, a.Run)
+		hasCopy = a.dir == before
+	}
+	return hasSource, hasCopy, err
+}
+
+func (a *BackupDir) changes() []engine.Change {
+	return []engine.Change{{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
+		Why: display.Message("as a copy for recovering manually"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}}
 }
 
 // noDirectory returns the refusal for an argument that names no directory of the host.
@@ -217,13 +247,29 @@ func findTests(leaveOut []string) []string {
 	return words
 }
 
+// Reserve claims the directory of the run. Another host may have taken the one that Check has named.
+func (a *BackupDir) Reserve(ctx context.Context, h engine.Host) ([]engine.Change, error) {
+	if a.isReused || a.isClaimed {
+		return a.changes(), nil
+	}
+	if err := a.Rehearse(ctx, h); err != nil {
+		return nil, err
+	}
+	dir, err := backups.Claim(ctx, h, a.Dest, a.Run)
+	if err != nil {
+		return nil, err
+	}
+	a.dir, a.isClaimed = dir, true
+	return a.changes(), nil
+}
+
 // Apply implements engine.Applier.
 func (a *BackupDir) Apply(ctx context.Context, h engine.Host) error {
 	if a.isReused {
 		a.made = true
 		return nil
 	}
-	if err := a.Rehearse(ctx, h); err != nil {
+	if _, err := a.Reserve(ctx, h); err != nil {
 		return err
 	}
 	temp := a.partial()
@@ -339,7 +385,11 @@ func (a *BackupDir) prove(ctx context.Context, h engine.Host, backup string) err
 // Revert implements engine.Reverter.
 func (a *BackupDir) Revert(ctx context.Context, h engine.Host) error {
 	if !a.made {
-		_, err := h.Exec(ctx, engine.Command{Argv: []string{"rm", "-rf", "--", h.Path(a.partial())}})
+		var err error
+		if a.dir, _, err = backups.Find(ctx, h, a.Dest, a.Run); err != nil {
+			return err
+		}
+		_, err = h.Exec(ctx, engine.Command{Argv: []string{"rm", "-rf", "--", h.Path(a.partial())}})
 		return err
 	}
 	return a.Restore(ctx, h, attemptOf(a.workspace, nil))

@@ -37,7 +37,8 @@ func RestoreDirSpec() engine.Spec {
 		Doc: `Compares both trees by hash, mode and owner, and replaces the files that differ, each atomically. ` +
 			`They get the ACLs and extended attributes that they have in the backup. ` +
 			`Restored files get the current time, so that restart-container restarts the processes that read them. ` +
-			`Files that are not in the backup are not removed. It refuses to change the data of a running etcd. ` +
+			`Files that are not in the backup are not removed. It refuses to change the data of a running etcd, ` +
+			`and to replace a directory by the backup that another host has made of it. ` +
 			`A file that a process has open for writing stays as it is, and is reported.`,
 		Example: `- id: restore
   action: restore-dir

@@ -1,12 +1,14 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"path"
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/hostio/backups"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
@@ -18,7 +20,7 @@ import (
 // This file judges src of restore-dir. backup-dir copies /etc/kubernetes to DEST/RUN/etc@kubernetes, and marks
 // DEST/RUN. Where that mark is shows whether src is above a backup, or is one or a part of one.
 
-// checkLevel refuses a src whose files would land beside the damaged ones.
+// checkLevel refuses a src whose files would land beside the damaged ones, or are those of another host.
 func (a *RestoreDir) checkLevel(ctx context.Context, p engine.Probe) error {
 	src := path.Clean(a.Src)
 	var patterns []string
@@ -26,16 +28,49 @@ func (a *RestoreDir) checkLevel(ctx context.Context, p engine.Probe) error {
 		patterns = append(patterns, path.Join(record.Pattern(dir), replaced.Marker))
 	}
 	patterns = append(patterns, path.Join(record.Pattern(src), replaced.Marker), path.Join(record.Pattern(src), "*", replaced.Marker))
-	marks, err := p.ReadFiles(ctx, patterns...)
+	files, err := p.ReadFiles(ctx, patterns...)
+	if err != nil {
+		return err
+	}
+	marks, err := backups.MarksAmong(ctx, p, files)
 	if err != nil || len(marks) == 0 { // A copy that somebody has made by hand has no mark.
 		return err
 	}
-	if inRun, isInRun := strings.CutPrefix(src, path.Dir(marks[0].Path)+"/"); isInRun {
+	if inRun, isInRun := strings.CutPrefix(src, marks[0].Dir+"/"); isInRun {
 		name, below, _ := strings.Cut(inRun, "/")
-		return a.checkOrigin(ctx, p, path.Join("/", strings.ReplaceAll(name, "@", "/"), below))
+		origin := path.Join("/", strings.ReplaceAll(name, "@", "/"), below)
+		if origin == path.Clean(a.Dest) {
+			return a.checkMaker(ctx, p, marks[0], inRun)
+		}
+		return a.checkOrigin(ctx, p, origin)
 	}
-	newestRun := path.Dir(marks[len(marks)-1].Path)
+	newestRun := marks[len(marks)-1].Dir
+	for _, mark := range marks {
+		if !mark.IsForeign {
+			newestRun = mark.Dir
+		}
+	}
 	return a.refuseRun(ctx, p, newestRun)
+}
+
+// checkMaker refuses to replace the files of this host by those of another one. inRun is src below the mark's directory.
+func (a *RestoreDir) checkMaker(ctx context.Context, p engine.Probe, mark backups.Mark, inRun string) error {
+	if !mark.IsForeign {
+		return nil
+	}
+	dir, isOwn, err := backups.Find(ctx, p, path.Dir(mark.Dir), mark.Run)
+	switch maker := cmp.Or(mark.Host, "?"); {
+	case err != nil:
+		return err
+	case isOwn:
+		return refusal.Of(display.Errorf("src: %s is the backup of another host (%s); for this host, write src: %s",
+			a.Src, maker, path.Join(dir, inRun)))
+	case mark.IsOfNamesake: // A host that was installed again needs the backups from before.
+		return nil
+	default:
+		return refusal.Of(display.Errorf("src: %s is the backup of another host (%s); "+
+			"to restore it here anyway, copy it out of %s with cp -a, and name the copy", a.Src, maker, mark.Dir))
+	}
 }
 
 // refuseRun returns the error for a src above the backups, with the copy of dest in the directory of a run.
@@ -59,9 +94,6 @@ func (a *RestoreDir) refuseRun(ctx context.Context, p engine.Probe, run string) 
 // Any other place is fine, because people also restore a backup to look at it.
 func (a *RestoreDir) checkOrigin(ctx context.Context, p engine.Probe, origin string) error {
 	dest := path.Clean(a.Dest)
-	if origin == dest {
-		return nil
-	}
 	if isAbove := record.IsWithin(origin, dest); isAbove {
 		return refusal.Of(display.Errorf("src: %s is the backup of %s, and not of %s; write %s", a.Src, origin, dest, "dest: "+origin))
 	}

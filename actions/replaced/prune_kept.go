@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/backups"
 	"certbook/actions/internal/hostio/credentials"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/retention"
@@ -44,7 +45,7 @@ func PruneKeptSpecFor(runDir, exchange string) engine.Spec {
 		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules ` +
 			`as this action, with the variables keep_backups and keep_for. Use this action on hosts where runs no ` +
 			`longer change anything. A run whose files are removed can no longer be rolled back. Only directories ` +
-			`that Certbook created are removed, and the old versions of files that were fetched from the host. ` +
+			`that Certbook created for this host are removed, and the old versions of files that were fetched from the host. ` +
 			`Unlike a run, it also removes the copies of what a rollback has overwritten, and names them.
 
 Whatever their age, it also removes the keys that a rotation has dropped from these
@@ -149,10 +150,14 @@ func (a *PruneKept) find(ctx context.Context, p engine.Probe) (old retention.Old
 	if err != nil {
 		return old, nil, err
 	}
+	marks, err := backups.MarksAmong(ctx, p, marked)
+	if err != nil {
+		return old, nil, err
+	}
 	var staying []string
-	for _, marker := range marked {
-		if dir := path.Dir(marker.Path); !slices.Contains(old.Dirs, dir) {
-			staying = append(staying, dir)
+	for _, mark := range marks {
+		if !mark.IsForeign && !slices.Contains(old.Dirs, mark.Dir) {
+			staying = append(staying, mark.Dir)
 		}
 	}
 	revoked, err = credentials.RevokedKeys(ctx, p, staying)

@@ -23,6 +23,14 @@ type Rehearser[Probe any] interface {
 	Rehearse(ctx context.Context, p Probe) error
 }
 
+// Reserver is a [Rehearser] that writes to a place which other hosts may want at the same moment, as for a backup in a
+// shared directory. Later steps rely on that place, so a plan also warns if only an earlier step could provide it.
+type Reserver[Host, Change any] interface {
+	// Reserve is called after a Check that has found changes. It takes the place, and returns the changes with the
+	// paths that they really get. That must be harmless, because it is not rolled back.
+	Reserve(ctx context.Context, h Host) ([]Change, error)
+}
+
 // StartChecker is an engine.Restarter that can tell whether a process would start again. No rollback can undo a
 // restart, so the engine asks it on all hosts before the run's first change, and again just before its Apply.
 type StartChecker[Probe, Host, Change any] interface {

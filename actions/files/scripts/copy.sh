@@ -11,7 +11,7 @@ umask 077
 export LC_ALL=C
 mkdir -p -- "$4"
 chmod 700 -- "$4"
-: >"$4/.certbook-backup"
+touch -- "$4/.certbook-backup" # Its time is the age of the backups.
 if [ -e "$2" ] || [ -L "$2" ]; then
 	printf '%s exists\n' "$2" >&2
 	exit 1

@@ -3,6 +3,7 @@
 // They go when they are too old, or when there are too many newer ones. But a count never removes what a rollback of
 // the host's present files needs, and only 'certbook prune' removes what may be the only copy of somebody else's work.
 // The files of the last renewal only go by the age that 'certbook prune' or another renewal allows.
+// The backups of other hosts in a shared directory neither count nor go.
 package retention
 
 import (
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/backups"
 	"certbook/actions/internal/hostio/credentials"
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/record"
@@ -20,7 +22,7 @@ import (
 )
 
 // Marker is the file that marks the directory of a run as Certbook's.
-const Marker = ".certbook-backup"
+const Marker = backups.Marker
 
 // Request says where to look for old files.
 type Request struct {
@@ -62,7 +64,7 @@ func Find(ctx context.Context, p engine.Probe, req Request) (old Old, err error)
 	old.Foreign = map[string][]string{}
 	mayRemoveRenewal := req.Run == "" || inrun.Of(p).HasAction("renew-certs")
 	for _, run := range runs {
-		name := path.Base(run.dir)
+		name := run.name
 		if req.Parent == engine.ReplacedDir {
 			old.Foreign[run.dir] = needs.foreign[name]
 		}
@@ -82,12 +84,13 @@ func Find(ctx context.Context, p engine.Probe, req Request) (old Old, err error)
 // runDir is the directory of an earlier run.
 type runDir struct {
 	dir     string
+	name    string // that of the run
 	age     time.Duration
 	backups []string // the names of the complete backups in it
 	surplus []string // those of them that are beyond the limits
 }
 
-// readRuns returns the marked directories, except that of the present run. Their names sort by time.
+// readRuns returns the marked directories, except those of the present run and of other hosts. Their names sort by time.
 func readRuns(ctx context.Context, p engine.Probe, req Request) (runs []runDir, _ error) {
 	eachRun := record.Pattern(req.Parent) + "/*/"
 	patterns := []string{eachRun + Marker}
@@ -98,16 +101,26 @@ func readRuns(ctx context.Context, p engine.Probe, req Request) (runs []runDir, 
 	if err != nil {
 		return nil, err
 	}
-	marked, backups := map[string]time.Time{}, map[string][]string{} // by directory
+	marks, err := backups.MarksAmong(ctx, p, files)
+	if err != nil {
+		return nil, err
+	}
+	names := map[string]string{} // of the runs, by directory
+	for _, mark := range marks {
+		if !mark.IsForeign {
+			names[mark.Dir] = mark.Run
+		}
+	}
+	marked, copies := map[string]time.Time{}, map[string][]string{} // by directory
 	var now time.Time
 	for _, f := range files {
 		name, isBackup := strings.CutSuffix(f.Path, "/")
 		switch dir := path.Dir(name); {
 		case path.Dir(dir) != req.Parent:
 		case isBackup:
-			backups[dir] = append(backups[dir], path.Base(name))
-		case f.Err != "":
-		case path.Base(dir) != req.Run:
+			copies[dir] = append(copies[dir], path.Base(name))
+		case names[dir] == "":
+		case names[dir] != req.Run:
 			marked[dir] = f.ModTime
 		case req.Parent == engine.ReplacedDir:
 			// The present run has made this marker, so it tells the host's time without another query. The marker of
@@ -122,8 +135,9 @@ func readRuns(ctx context.Context, p engine.Probe, req Request) (runs []runDir, 
 		now, err = p.Now(ctx)
 	}
 	for _, dir := range slices.Sorted(maps.Keys(marked)) {
-		runs = append(runs, runDir{dir: dir, age: now.Sub(marked[dir]), backups: backups[dir]})
+		runs = append(runs, runDir{dir: dir, name: names[dir], age: now.Sub(marked[dir]), backups: copies[dir]})
 	}
+	slices.SortStableFunc(runs, func(a, b runDir) int { return strings.Compare(a.name, b.name) })
 	return runs, err
 }
 

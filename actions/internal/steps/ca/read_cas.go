@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/backups"
 	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/model/pki"
@@ -174,6 +175,9 @@ func (a *readCAs) spare(ctx context.Context, p engine.Probe, layout kube.Layout,
 	}
 	files, err := p.ReadFiles(ctx, slices.Concat(patterns, layout.MovedCopies(own.File), []string{own.File})...)
 	if err != nil {
+		return "", err
+	}
+	if files, err = backups.WithoutForeign(ctx, p, a.Backups, files); err != nil {
 		return "", err
 	}
 	var best *x509.Certificate

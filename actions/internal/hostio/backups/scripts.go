@@ -1,0 +1,16 @@
+package backups
+
+import (
+	"embed"
+
+	"certbook/engine/script"
+)
+
+//go:embed scripts
+var scripts embed.FS
+
+// The comment at the top of each script says what it does, and with which arguments.
+var (
+	claimScript    = script.Read(scripts, "claim.sh")
+	identifyScript = script.Read(scripts, "identify.sh")
+)
