@@ -33,14 +33,56 @@ func (s *stepRun) failure(err error) forecast.Failure {
 // isCertain reports whether a run would have an error too, after the changes of the earlier steps.
 func (s *stepRun) isCertain(err error) bool { return s.h.forecast.IsCertain(s.failure(err)) }
 
-// rehearse returns the error that the step is certain to have in a run, or nil.
-func (s *stepRun) rehearse(ctx context.Context, action Action, p Probe) error {
-	if r, ok := action.(rehearser); ok {
-		if err := r.Rehearse(ctx, s.readOnly(p)); s.isCertain(err) {
-			return err
+// isCertainInRehearsal is isCertain for the error that a host cannot write a path or run a program. Unlike a missing
+// file, that is nothing which an earlier host hands over, so its later steps give no hope.
+func (s *stepRun) isCertainInRehearsal(err error) bool {
+	if err == nil {
+		return false
+	}
+	failure := s.failure(err)
+	for _, later := range s.stepsAfter() {
+		failure.Later = append(failure.Later, later.step.ID)
+	}
+	if !s.inFinally() {
+		for _, later := range stepsOn(s.h.name, s.play.Finally) {
+			failure.Later = append(failure.Later, later.ID)
 		}
 	}
+	return s.h.forecast.IsCertain(failure)
+}
+
+// rehearse returns the error that the step is certain to have in a run, or nil.
+func (s *stepRun) rehearse(ctx context.Context, action Action, p Probe) error {
+	r, ok := action.(rehearser)
+	if !ok {
+		return nil
+	}
+	err := r.Rehearse(ctx, s.readOnly(p))
+	if s.isCertainInRehearsal(err) {
+		return err
+	}
+	if _, needsPlace := action.(reserver); needsPlace && s.failure(err).IsRefusal {
+		s.warnUnlessFixed(err)
+	}
 	return nil
+}
+
+// warnOfPlace warns if a step has no place to write to, although only the run can tell whether it needs one.
+func (s *stepRun) warnOfPlace(ctx context.Context) {
+	if s.hasPendingArguments() {
+		return
+	}
+	action, _ := s.newAction() // The run reports an error, if the step's condition holds.
+	if _, needsPlace := action.(reserver); !needsPlace {
+		return
+	}
+	if err := s.rehearse(ctx, action, s.recorder()); err != nil {
+		s.warnUnlessFixed(err)
+	}
+}
+
+func (s *stepRun) warnUnlessFixed(err error) {
+	s.warnings = append(s.warnings, display.Message("step %s fails unless an earlier step fixes this: %v", s.step.ID, err))
 }
 
 // refusalOfArguments returns an error if the step fails whenever it runs, whatever happens before.
@@ -81,7 +123,7 @@ func (s *stepRun) rehearseFiles(ctx context.Context, action Action, changes []Ch
 	if !writesRegularFiles {
 		return nil
 	}
-	if err := s.step.spec.CheckFiles(ctx, s.readOnly(s.recorder()), changes); s.isCertain(err) {
+	if err := s.step.spec.CheckFiles(ctx, s.readOnly(s.recorder()), changes); s.isCertainInRehearsal(err) {
 		return err
 	}
 	return nil
@@ -90,8 +132,7 @@ func (s *stepRun) rehearseFiles(ctx context.Context, action Action, changes []Ch
 // warnOfRestart is prepareRestart for a plan. That has already failed if a refusal is certain.
 func (s *stepRun) warnOfRestart(ctx context.Context, action Action, p Probe, changes []Change) {
 	if _, err := s.checkStart(ctx, action, p, changes); err != nil {
-		warning := display.Message("step %s fails unless an earlier step fixes this: %v", s.step.ID, err)
-		s.warnings = append(s.warnings, warning)
+		s.warnUnlessFixed(err)
 	}
 }
 

@@ -124,6 +124,7 @@ func (s *stepRun) withholdQuery(ctx context.Context, action Action, line string)
 // endPending ends a step that cannot be checked yet, so that it is unknown what it would change.
 func (s *stepRun) endPending(ctx context.Context, dependsOn, reason string) {
 	s.dependsOn = dependsOn
+	s.warnOfPlace(ctx)
 	step := s.asUndecided()
 	step.HasOtherChanges = s.bound().effect != Reads
 	s.h.forecast.Add(step)

@@ -44,6 +44,7 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 		return nil, ErrInterrupted
 	}
 	j.warn(j.lacks()...)
+	j.warn(warningsOfBackups(r.Report)...)
 	var errs []error
 	if r.Outcome != Waiting { // for an external CA, which is how it should be
 		errs = append(errs, r.Err)
@@ -73,6 +74,21 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 		}
 	}
 	return r, errors.Join(errs...)
+}
+
+// warningsOfBackups returns what a plan says about the backups, such as that only a hook could make one possible.
+func warningsOfBackups(plan *engine.Report) (warnings []string) {
+	for _, name := range plan.Order {
+		for _, step := range plan.Steps[name] {
+			if step.Action != "backup-dir" {
+				continue
+			}
+			for _, warning := range step.Warnings {
+				warnings = append(warnings, name+": "+warning)
+			}
+		}
+	}
+	return warnings
 }
 
 // unfitHosts returns why a run would refuse to start on the hosts that a plan has reached. A plan only

@@ -131,6 +131,10 @@ type Failure struct {
 
 	// IsOfProgram is set if a program has failed, which may have read any file.
 	IsOfProgram bool
+
+	// Later has steps that follow this one on each host. The first host has to do without them, so what they do on
+	// other hosts is not meant to prepare this one.
+	Later []string
 }
 
 // IsCertain reports whether a run would have the failure too, because no step on any host can mend it.
@@ -145,7 +149,8 @@ func (h *Host) IsCertain(f Failure) bool {
 		paths, written = slices.DeleteFunc(slices.Clone(paths), h.isBelowFile), slices.Collect(maps.Keys(h.pending))
 	}
 	// What the same step does on other hosts does not prepare this one.
-	followsBlindWriter := slices.ContainsFunc(h.run.blindWriters, func(id string) bool { return id != f.Step })
+	mayPrepare := func(id string) bool { return id != f.Step && !slices.Contains(f.Later, id) }
+	followsBlindWriter := slices.ContainsFunc(h.run.blindWriters, mayPrepare)
 	return len(paths) == 0 || !followsBlindWriter && !anyRelated(paths, written)
 }
 
