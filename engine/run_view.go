@@ -74,6 +74,10 @@ func (v stepView) SoFar() (took time.Duration, changes []Change) {
 	return took, changes
 }
 
+func (v stepView) HasFinding(code, component string) bool {
+	return slices.ContainsFunc(v.s.h.findings, func(f actionFinding) bool { return f.Code == code && f.Component == component })
+}
+
 func (v stepView) Resumed() contract.Past {
 	earlier := &v.s.plan.past
 	past := contract.Past{Operation: v.s.plan.Run.Operation}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
@@ -14,7 +13,7 @@ import (
 )
 
 // leaveAPIServerToUser reports an API server that uses an old certificate, and that no run would restart, because it
-// may have the only copy of an encryption key. That does not fail a repair. It returns the other uses.
+// may have the only copy of an encryption key. It returns the other uses.
 func (a *VerifyCerts) leaveAPIServerToUser(
 	ctx context.Context, p engine.Probe, layout kube.Layout, res *engine.Result, uses []node.Use,
 ) []node.Use {
@@ -23,7 +22,7 @@ func (a *VerifyCerts) leaveAPIServerToUser(
 		return use.Component == kube.APIServer && (usage == kube.Stale || usage == kube.Refused)
 	}
 	first := slices.IndexFunc(uses, needsRestart)
-	if mustFail := a.Fail && !inrun.Of(p).IsRepair(); first < 0 || mustFail {
+	if first < 0 || a.Fail {
 		return uses
 	}
 	losesKeys := startinputs.LosesKeys(ctx, p, layout)

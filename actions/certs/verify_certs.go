@@ -13,6 +13,7 @@ import (
 	"certbook/actions/internal/hostio/connections"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
@@ -151,7 +152,9 @@ func (a *VerifyCerts) verify(ctx context.Context, p engine.Probe) (engine.Result
 	}
 	res.Outputs = proofs
 	res.Warnings = slices.Concat(res.Warnings, unknownComponents, proofs.Cluster.Warnings)
-	problems := a.reportUses(&res, a.leaveAPIServerToUser(ctx, p, layout, &res, proofs.Uses), layout.Foreign)
+	isLeftRunning := func(use node.Use) bool { return !use.Stopped && startinputs.WasRefused(p, use.Component) }
+	uses := slices.DeleteFunc(slices.Clone(proofs.Uses), isLeftRunning) // The step that has left it has reported that.
+	problems := a.reportUses(&res, a.leaveAPIServerToUser(ctx, p, layout, &res, uses), layout.Foreign)
 	if !a.Fail {
 		res.Warnings = append(res.Warnings, problems...)
 		return res, nil

@@ -21,6 +21,9 @@ func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Con
 	if a.Method == "container" && c.Tool == "" && m.Unit == "" {
 		return nil, nil, refuseWithoutTool(p, c.Missing())
 	}
+	if a.refusals.Has(m.Component) {
+		return nil, nil, nil
+	}
 	running := list.Of(m.Component)
 	if len(running) == 0 {
 		return &engine.Change{Subject: m.Component, From: "not running", To: "running"}, nil, nil

@@ -46,9 +46,10 @@ type RestartContainer struct {
 	onlyAwaited     []string          // the components that a try has stopped before it was cut off
 	notStarted      string            // the component for which the step has waited in vain
 	node            startinputs.Node  // what the last Check has read
-	losesKeys       error             // why a repair leaves the restart of the API server to the user, or nil
 	awaitedReloads  []string          // the components that have had their time to reload a certificate
 	workspace       engine.Workspace
+
+	refusals startinputs.Refusals // A repair leaves these components running.
 
 	// Deprecated: the workspace has the directories.
 	Park string
@@ -249,7 +250,8 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 			res.Done = append(res.Done, *done)
 		}
 	}
-	a.leaveAPIServerToUser(ctx, p, &res)
+	res.Findings = a.refusals
+	res.Unchanged = len(a.refusals) > 0 && len(a.restarted) == 0
 	if !a.following { // A rollback may have removed a manifest.
 		if res.Warnings, err = lookup.Components(layout, notParked); err != nil {
 			return engine.Result{}, err

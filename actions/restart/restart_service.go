@@ -48,6 +48,8 @@ type RestartService struct {
 
 	beforeRun, beforeStep serviceState
 	exitsAsBefore         bool // A rollback has brought back the files with which the service kept exiting.
+
+	refusals startinputs.Refusals // A repair leaves the service running if it is among these.
 }
 
 // RestartServiceSpec describes the action restart-service.
@@ -181,6 +183,8 @@ func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Resu
 	switch {
 	case err != nil:
 		return engine.Result{}, err
+	case a.refusals.Has(a.Name):
+		return engine.Result{Unchanged: true, Findings: a.refusals}, nil
 	case a.belongsStopped(u):
 		return a.checkStopped(u), nil
 	case u.Load == "not-found" || a.exitsAsBefore:
@@ -243,9 +247,6 @@ func (a *RestartService) checkUnit(ctx context.Context, p engine.Probe, u system
 		change.Why = display.Message("it does not stay up")
 	}
 	if a.isKubelet() {
-		if a.isSparedByRepair(ctx, p, u) {
-			return engine.Result{}, nil
-		}
 		change.Cost = node.KeepsAPI(node.KubeletRestart)
 		a.markOwnFiles(&change)
 	}

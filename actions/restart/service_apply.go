@@ -49,6 +49,9 @@ func (a *RestartService) getsExecReload(ctx context.Context, p engine.Probe) boo
 
 // Apply implements engine.Applier.
 func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
+	if a.refusals.Has(a.Name) {
+		return nil
+	}
 	if !a.continues {
 		a.began = time.Time{}
 	}

@@ -2,15 +2,10 @@ package restart
 
 import (
 	"context"
-	"slices"
-	"strings"
 
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/startinputs"
-	"certbook/actions/internal/hostio/systemd"
-	"certbook/actions/kube"
 	"certbook/engine"
-	"certbook/schema/display"
 )
 
 // The engine calls the exported methods of this file, so that no step stops what would not start again.
@@ -27,7 +22,7 @@ func (a *RestartContainer) MayNotStart(ctx context.Context, p engine.Probe) bool
 func (a *RestartContainer) CheckStart(
 	ctx context.Context, p engine.Probe, changes []engine.Change,
 ) (startinputs.Preparation, error) {
-	restart := startinputs.Restart{Node: a.node, Force: a.Force, RecreatesPods: a.Method == "manifest"}
+	restart := startinputs.Restart{Node: a.node, Force: a.Force, RecreatesPods: a.Method == "manifest", Refusals: &a.refusals}
 	for _, change := range changes {
 		if !a.reloadsInTime(ctx, p, change.Subject) {
 			restart.Components = append(restart.Components, change.Subject)
@@ -48,25 +43,6 @@ func (a *RestartContainer) reloadsInTime(ctx context.Context, p engine.Probe, co
 	return change == nil && err == nil
 }
 
-// leaveAPIServerToUser takes the API server out of the restarts of a repair, if it may have the only copy of an
-// encryption key. Any other run is refused for that.
-func (a *RestartContainer) leaveAPIServerToUser(ctx context.Context, p engine.Probe, res *engine.Result) {
-	isAPIServer := func(change engine.Change) bool { return change.Subject == kube.APIServer }
-	if inrun.Of(p).IsRepair() && !a.Force && slices.ContainsFunc(res.Changes, isAPIServer) {
-		a.losesKeys = startinputs.LosesKeys(ctx, p, a.node.Layout)
-	}
-	if a.losesKeys == nil {
-		return
-	}
-	a.Components = slices.DeleteFunc(slices.Clone(a.Components), func(name string) bool {
-		return name == kube.APIServer
-	})
-	res.Changes = slices.DeleteFunc(res.Changes, isAPIServer)
-	problem, fix := display.SplitFixes(a.losesKeys)
-	what := display.Message("kube-apiserver is not restarted, because %s", strings.ReplaceAll(problem, "\n", "; "))
-	res.Findings = append(res.Findings, engine.Finding{What: what, Cure: fix})
-}
-
 // MayNotStart reports whether the service needs a closer look.
 func (a *RestartService) MayNotStart(ctx context.Context, p engine.Probe) bool {
 	return startinputs.Restart{Units: a.MayRestart()}.IsDoubtful(ctx, p)
@@ -83,17 +59,7 @@ func (a *RestartService) CheckStart(
 	restart := startinputs.Restart{
 		Units: []string{a.Name}, Expected: a.Reads,
 		OnlyReloads: onlyReloads, NoDaemonReload: !a.DaemonReload, Force: a.Force,
+		Refusals: &a.refusals,
 	}
 	return restart.Check(ctx, p)
-}
-
-// isSparedByRepair reports whether a repair leaves out the restart of a kubelet that would not start again. A kubelet
-// with a new kubeconfig is not spared, because it would go on with its old certificate, and nothing would show that.
-func (a *RestartService) isSparedByRepair(ctx context.Context, p engine.Probe, u systemd.Unit) bool {
-	if !inrun.Of(p).IsRepair() {
-		return false
-	}
-	credentials := []string{kube.ConfigDir + "/kubelet.conf", kube.DefaultCertificatesDir + "/ca.crt"}
-	unread, err := (&RestartService{Name: a.Name, Reads: slices.Concat(a.Reads, credentials)}).unreadFile(ctx, p, u)
-	return err == nil && unread == "" && startinputs.RepairSparesKubelet(ctx, p)
 }

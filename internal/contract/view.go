@@ -61,6 +61,9 @@ type View[Probe, Action, Change any] interface {
 	// next try gets them. by is the action that had begun them, or nil if that was in an earlier run.
 	CutOff() (begun []Change, by Action)
 
+	// HasFinding reports whether an earlier step has reported a finding with a code about a component of the step's host.
+	HasFinding(code, component string) bool
+
 	// HasAction reports whether the playbook has a step with this action for the host.
 	HasAction(name string) bool
 
@@ -145,6 +148,9 @@ func (Outside[_, Action, Change]) CutOff() (begun []Change, by Action) { return 
 
 // WasApplied implements [View].
 func (Outside[_, _, _]) WasApplied() bool { return false }
+
+// HasFinding implements [View].
+func (Outside[_, _, _]) HasFinding(string, string) bool { return false }
 
 // HasAction implements [View].
 func (Outside[_, _, _]) HasAction(string) bool { return false }

@@ -13,6 +13,7 @@
 //   - A working API server is not stopped while its external etcd serves only expired certificates.
 //   - What cannot be determined is no reason to refuse.
 //   - An operator can overrule each refusal by its ID.
+//   - A repair goes on without a restart that is refused. It restarts a process that serves nobody all the same.
 //
 // An action describes what it is about to do as a [Restart]. Package startup explains a start that has failed anyway.
 package startinputs

@@ -41,18 +41,25 @@ func pullAll(ctx context.Context, processes []*process, onlyWarns func(obstacle)
 		}
 	}
 	return func(ctx context.Context, h engine.Host) error {
-		failures := map[string][]obstacle{} // by image
-		for _, found := range processes {
-			found.obstacles, found.overruled = nil, nil // Check has decided about those.
-			for _, one := range found.pulls {
-				if _, isTried := failures[one.image]; !isTried {
-					failures[one.image] = found.pull(ctx, h, one)
-				}
-				found.refuse(ctx, failures[one.image]...)
-			}
-		}
-		return decide(ctx, processes, onlyWarns)
+		return decide(ctx, afterPulls(ctx, h, processes), onlyWarns)
 	}
+}
+
+// afterPulls pulls the images of some processes, and returns the processes with an obstacle for each pull that has failed.
+// Those are copies, because a lost connection fails a pull, and the preparation is then repeated.
+func afterPulls(ctx context.Context, h engine.Host, processes []*process) (after []*process) {
+	failures := map[string][]obstacle{} // by image
+	for _, original := range processes {
+		found := *original
+		for _, one := range found.pulls {
+			if _, isTried := failures[one.image]; !isTried {
+				failures[one.image] = found.pull(ctx, h, one)
+			}
+			found.refuse(ctx, failures[one.image]...)
+		}
+		after = append(after, &found)
+	}
+	return after
 }
 
 // pull pulls an image, and returns an obstacle if the kubelet could not do that either.

@@ -32,6 +32,9 @@ type Restart struct {
 	NoDaemonReload bool     // systemd keeps the definitions that it has loaded.
 	Force          bool     // A changed encryption config is only a warning.
 	Expected       []string // The step is meant to apply the files that match these patterns.
+
+	// Refusals gets the restarts that the step has to leave out. Without it, a repair is refused like any other run.
+	Refusals *Refusals
 }
 
 // Node is what is known about the components of a host.
@@ -61,7 +64,7 @@ func (n Node) Components() (names []string) {
 	return names
 }
 
-// Preparation pulls the images that a restart needs.
+// Preparation pulls the images that a restart needs. In a repair, it also decides which restarts are made.
 type Preparation = func(context.Context, engine.Host) error
 
 // IsDoubtful reports whether [Restart.Check] may refuse or prepare something, or whether the host could not be read.
@@ -88,36 +91,39 @@ func KubeletGetsNewSettings(ctx context.Context, p engine.Probe) bool {
 	return Restart{Units: []string{kubelet}}.examine(ctx, p)[0].hasNewInput
 }
 
-// RepairSparesKubelet reports whether a repair must leave a running kubelet alone, and warns if so. Without a kubelet,
-// it could not restart the control plane either.
-func RepairSparesKubelet(ctx context.Context, p engine.Probe) bool {
-	if !inrun.Of(p).IsRepair() {
-		return false
-	}
-	obstacle := ObstacleToKubelet(ctx, p)
-	if obstacle != nil {
-		engine.Warn(ctx, display.Message("the repair leaves the kubelet running: %v", obstacle))
-	}
-	return obstacle != nil
-}
-
 // Check returns an error if the restart must not be made, and gives the step its warnings. The preparation is nil if
-// no image has to be pulled.
+// nothing has to be done before the restart.
 //
-// A repair is the last resort of its user, so it only gets a warning if a process would not start again.
+// A repair gets no error. Its preparation adds to [Restart.Refusals] instead.
 func (r Restart) Check(ctx context.Context, p engine.Probe) (Preparation, error) {
-	isRepair := inrun.Of(p).IsRepair()
-	onlyWarns := func(o obstacle) bool {
-		if o.losesKeys {
-			return r.Force
-		}
-		return isRepair
-	}
 	processes := r.examine(ctx, p)
+	if run := inrun.Of(p); run.IsRepair() && r.Refusals != nil {
+		if run.IsPlan() {
+			return nil, ctx.Err()
+		}
+		return func(ctx context.Context, h engine.Host) error {
+			if err := r.refuseInRepair(ctx, afterPulls(ctx, h, processes)); err != nil {
+				return err
+			}
+			r.warnOfEffects(ctx, p, processes)
+			return nil
+		}, ctx.Err()
+	}
+
+	onlyWarns := func(o obstacle) bool { return o.losesKeys && r.Force }
 	if err := decide(ctx, processes, onlyWarns); err != nil {
 		return nil, err
 	}
+	r.warnOfEffects(ctx, p, processes)
+	return pullAll(ctx, processes, onlyWarns), ctx.Err()
+}
+
+// warnOfEffects says what the restarts that are made do beside their purpose.
+func (r Restart) warnOfEffects(ctx context.Context, p engine.Probe, processes []*process) {
 	for _, found := range processes {
+		if r.Refusals != nil && r.Refusals.Has(found.name) {
+			continue
+		}
 		if found.name == kube.Etcd && !r.OnlyReloads {
 			quorum.WarnOfTwoMembers(ctx, p)
 		}
@@ -126,7 +132,6 @@ func (r Restart) Check(ctx context.Context, p engine.Probe) (Preparation, error)
 				found.name, display.Names(found.changed, 0)))
 		}
 	}
-	return pullAll(ctx, processes, onlyWarns), ctx.Err()
 }
 
 // examine returns what is wrong with each running process.

@@ -98,9 +98,6 @@ func TestWhatIsNotRefused(t *testing.T) {
 
 	s.put("audit.yaml", "oops")
 	require.Error(t, s.check(restart))
-	s.isRepair = true
-	require.NoError(t, s.check(restart))
-	s.isRepair = false
 
 	restart.Node.Running[0].StartedAt = time.Now().Add(time.Minute)
 	require.NoError(t, s.check(restart), "the process has started with this file")
@@ -293,10 +290,6 @@ esac`)
 		require.NotContains(t, err.Error(), "--port")
 	}
 	require.True(t, KubeletGetsNewSettings(t.Context(), s))
-	require.False(t, RepairSparesKubelet(t.Context(), s))
-	s.isRepair = true
-	require.True(t, RepairSparesKubelet(t.Context(), s))
-	s.isRepair = false
 	s.put("flags.env", "FLAGS=--hostname-override=other.test")
 	require.NoError(t, s.check(restart))
 	require.Contains(t, s.changed(restart), s.at("kubelet")+" v1.34.3")

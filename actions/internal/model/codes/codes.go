@@ -74,6 +74,7 @@ const (
 // These are the remaining problems.
 const (
 	RunUnfinished    = "run-unfinished"     // A run stopped partway, and has been neither resumed nor rolled back.
+	RestartRefused   = "restart-refused"    // A repair has left a working process running, because it would not start again.
 	Setting          = "setting"            // A Kubernetes or Certbook setting prevents certificates from working or from being renewed.
 	WorkerLikeMaster = "worker-like-master" // A worker has the private keys, the manifests or the name of a control-plane node.
 	NotKubeadm       = "not-kubeadm"        // The host runs a distribution that does not use kubeadm, such as k3s.

@@ -100,6 +100,7 @@ type Diagnosis struct {
 // Diagnose returns the causes of what was observed, and the route to a healthy cluster. If the hosts belong to several
 // clusters, the route has the steps of one after those of the other. The masters beyondLimit are known, but get no steps.
 func Diagnose(hosts []Host, c Circumstances, beyondLimit ...Host) Diagnosis {
+	hosts = withRefusedRestarts(hosts, c.Taken)
 	known := slices.Concat(hosts, beyondLimit)
 	beyondLimit = slices.DeleteFunc(markHosts(beyondLimit, known), func(h Host) bool { return !h.isCheckedMaster() })
 	d := diagnose(markHosts(hosts, known), beyondLimit, c)

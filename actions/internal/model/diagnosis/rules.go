@@ -69,6 +69,7 @@ var rules = map[string]rule{
 	codes.NameMissing:          {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
 	codes.TokenRefused:         {isSymptom: filesExplainRefusal}, // Its step names the hosts, and its advice does not.
 	codes.AggregatedAPIRefused: {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
+	codes.RestartRefused:       {treatment: refusal, at: byHand},
 	codes.KubeletRefused:       {treatment: refusal, at: byHand, isSymptom: kubeletLacksCertificate},
 
 	// A Secret is updated once for the cluster. A copy of an etcd client has the name of an action as its code.

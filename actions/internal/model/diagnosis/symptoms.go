@@ -54,7 +54,8 @@ func processCannotRun(c *cluster, h Host, _ engine.Finding) bool {
 func masterCannotReport(c *cluster, _ Host, _ engine.Finding) bool {
 	isDown := func(m trust.Master) bool { return !c.works(m) }
 	awaitsOwnRepair := c.has(codes.MasterNotChecked) && slices.ContainsFunc(c.uncheckedMasters(), isDown)
-	return c.cannotRun() || awaitsOwnRepair || c.has(codes.BalancerDown, codes.MasterEmpty)
+	awaitsRestart := slices.ContainsFunc(c.hosts, Host.keepsOldKubelet)
+	return c.cannotRun() || awaitsOwnRepair || awaitsRestart || c.has(codes.BalancerDown, codes.MasterEmpty)
 }
 
 // workerCannotReport reports whether a worker has a problem that no run removes, the load balancer is down, or

@@ -22,6 +22,8 @@ type restartEtcd struct {
 
 	restarted   []string // the names of the units
 	onlyAwaited []string // those that a try has restarted before it was cut off
+
+	refusals startinputs.Refusals // A repair leaves these units running.
 }
 
 // RestartSpec describes the action restart-etcd.
@@ -80,7 +82,7 @@ func (a *restartEtcd) MayNotStart(ctx context.Context, p engine.Probe) bool {
 func (a *restartEtcd) CheckStart(
 	ctx context.Context, p engine.Probe, changes []engine.Change,
 ) (startinputs.Preparation, error) {
-	restart := startinputs.Restart{NoDaemonReload: true}
+	restart := startinputs.Restart{NoDaemonReload: true, Refusals: &a.refusals}
 	for _, change := range changes {
 		restart.Units = append(restart.Units, change.Subject)
 	}
@@ -95,7 +97,12 @@ func (a *restartEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Res
 	}
 	units, err := unitsInUse(ctx, p, layout)
 	a.onlyAwaited = nil
+	res.Findings = a.refusals
+	res.Unchanged = len(a.refusals) > 0 && len(a.restarted) == 0
 	for _, u := range units {
+		if a.refusals.Has(u.Unit) {
+			continue
+		}
 		if begun, isRestarted := u.restartBeforeCut(ctx, p, layout); isRestarted {
 			a.onlyAwaited = append(a.onlyAwaited, u.Unit)
 			res.Changes = append(res.Changes, begun)
@@ -139,6 +146,7 @@ func (a *restartEtcd) Apply(ctx context.Context, h engine.Host) error {
 	}
 	for _, u := range units {
 		switch {
+		case a.refusals.Has(u.Unit):
 		case slices.Contains(a.onlyAwaited, u.Unit):
 			err = a.awaitProof(ctx, h, layout, u, now)
 		case u.whyRestart(ctx, h, layout) != "":

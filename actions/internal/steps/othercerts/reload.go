@@ -21,6 +21,7 @@ type reloadOthers struct {
 
 	done     []engine.Change
 	warnings []string
+	refusals startinputs.Refusals // A repair leaves these services running.
 }
 
 // ReloadSpec describes the action reload-other-certs.
@@ -87,7 +88,10 @@ func (a *reloadOthers) outdated(ctx context.Context, p engine.Probe) ([]*Certifi
 		return nil, err
 	}
 	certs, err := a.Examine(ctx, p, Look{Now: now, Ports: true})
-	return slices.DeleteFunc(certs, func(c *Certificate) bool { return c.whyReload(a.CAChanged) == "" }), err
+	staysAsItIs := func(c *Certificate) bool {
+		return c.whyReload(a.CAChanged) == "" || a.refusals.Has(c.entry.service().name)
+	}
+	return slices.DeleteFunc(certs, staysAsItIs), err
 }
 
 // MayRestart implements engine.Restarter.
@@ -96,7 +100,8 @@ func (a *reloadOthers) MayRestart() []string { return a.restartedServices() }
 // Check implements engine.Action.
 func (a *reloadOthers) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	certs, err := a.outdated(ctx, p)
-	res := engine.Result{Done: a.done, Warnings: a.warnings}
+	res := engine.Result{Done: a.done, Warnings: a.warnings, Findings: a.refusals}
+	res.Unchanged = len(a.refusals) > 0 && len(a.done) == 0
 	for _, group := range byService(certs) {
 		s := group[0].entry.service()
 		change := engine.Change{Subject: s.name, From: group[0].whyReload(a.CAChanged), To: s.done()}

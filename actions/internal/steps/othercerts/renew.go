@@ -233,6 +233,7 @@ func (a *renewOthers) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		return res, nil
 	}
 	reload, err := a.reloader.Check(ctx, p)
+	res.Findings = append(res.Findings, reload.Findings...)
 	for _, change := range reload.Changes {
 		change.Subject = display.Message("the certificate in %s", change.Subject)
 		res.Changes = append(res.Changes, change)

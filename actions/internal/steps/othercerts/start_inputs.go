@@ -18,7 +18,7 @@ func (l List) MayNotStart(ctx context.Context, p engine.Probe) bool {
 
 // checkStart examines the services that some changes restart, directly or by replacing their certificates.
 func (l List) checkStart(
-	ctx context.Context, p engine.Probe, changes []engine.Change,
+	ctx context.Context, p engine.Probe, changes []engine.Change, refusals *startinputs.Refusals,
 ) (startinputs.Preparation, error) {
 	names := map[method][]string{}
 	for _, e := range l.entries() {
@@ -28,7 +28,9 @@ func (l List) checkStart(
 			names[s.how] = append(names[s.how], s.name)
 		}
 	}
-	return restartOf(ctx, p, names[restartUnit], names[restartContainer]).Check(ctx, p)
+	restart := restartOf(ctx, p, names[restartUnit], names[restartContainer])
+	restart.Refusals = refusals
+	return restart.Check(ctx, p)
 }
 
 // restartOf leaves out the containers that belong to no static pod. Their tool starts the same container again.
@@ -44,7 +46,7 @@ func restartOf(ctx context.Context, p engine.Probe, units, containers []string) 
 func (a *reloadOthers) CheckStart(
 	ctx context.Context, p engine.Probe, changes []engine.Change,
 ) (startinputs.Preparation, error) {
-	return a.checkStart(ctx, p, changes)
+	return a.checkStart(ctx, p, changes, &a.refusals)
 }
 
 // CheckStart returns an error if a running service would not start again.
@@ -54,5 +56,5 @@ func (a *renewOthers) CheckStart(
 	if !a.Reload {
 		return nil, nil
 	}
-	return a.checkStart(ctx, p, changes)
+	return a.checkStart(ctx, p, changes, &a.reloader.refusals)
 }
