@@ -8,7 +8,7 @@ import (
 )
 
 // Number is the number of this source. Between releases, it is that of the next one followed by -dev.
-const Number = "0.15.0"
+const Number = "0.16.0-dev"
 
 // Release is a commit that was released.
 type Release struct {
@@ -32,6 +32,7 @@ var Earlier = []Release{
 	{Number: "0.12.0", Commit: "67e88f9"},
 	{Number: "0.13.0", Commit: "b085f1e"},
 	{Number: "0.14.0", Commit: "3cb6c11"},
+	{Number: "0.15.0", Commit: "d296ec4"},
 }
 
 // archived is replaced with the commit by 'git archive', because .gitattributes says so.

@@ -66,6 +66,7 @@ func TestName(t *testing.T) {
 	require.Equal(t, "0.12.0", Name("0.12.0+67e88f9"))
 	require.Equal(t, "0.13.0", Name("0.13.0+b085f1e"))
 	require.Equal(t, "0.14.0", Name("0.14.0+3cb6c11"))
+	require.Equal(t, "0.15.0", Name("0.15.0+d296ec4"))
 	for _, other := range []string{
 		"", "(devel)", "0.4.0-dev", "0.4.0-dev+1a2b3c4", "0.4.0+1a2b3c4-dirty", "0.4.0-dev+4a92b73-dirty",
 		"v0.0.0-20261225101500-1a2b3c4d5e6f", "v0.0.0-20261225101500-bfc3f97a1b2c+dirty",
