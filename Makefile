@@ -76,7 +76,7 @@ test-setup: ## only install what test-all needs
 test-selected: ## run the full tests that CI runs, which are listed in lab/ci-tests.txt; as root on Debian
 	@sh lab/test.sh selected
 
-compat: ## check that what worked with the oldest and the newest release still does; ALL=1 for every release, RUN=TestName for one test, SHORT=1 for the part that CI runs
+compat: ## check the manual of the newest release, and the stored data of the oldest and the newest; ALL=1 for every release, RUN=TestName for one test, SHORT=1 for the part that CI runs
 	@sh lab/test.sh compat -parallel 6 $(if $(RUN),-run '$(RUN)') $(if $(ALL)$(RUN),-every-release)
 
 race-engine: ## run the quick tests of engine and the packages below it with the race detector; needs gcc

@@ -64,7 +64,7 @@ func (u *upgrade) keepsCommands(program string, release, today version) []string
 }
 
 func TestCommandsAndFlags(t *testing.T) {
-	eachRelease(t, func(u *upgrade) {
+	withNewestRelease(t, func(u *upgrade) {
 		require.Contains(u, u.keepsCommands("certbook", u.old, u.now), " audit verify")
 		u.alike("version")
 	})
@@ -94,7 +94,7 @@ const (
 
 // TestExitCodes has those that need no cluster.
 func TestExitCodes(t *testing.T) {
-	eachRelease(t, func(u *upgrade) {
+	withNewestRelease(t, func(u *upgrade) {
 		const (
 			command = "{id: command, action: run-command, with: {argv: [echo, hello]}}"
 			failure = "{id: failure, action: assert, with: {that: false, message: not today}}"
@@ -117,7 +117,6 @@ func TestExitCodes(t *testing.T) {
 		} {
 			u.playbook(c.steps...)
 			old := u.want(c.code, u.old, c.line+" -o json")
-			u.write("own.yaml", strings.ReplaceAll(u.take("own.yaml"), "hello]", "hello], log_output: true")) // see CHANGELOG.md
 			now := u.want(c.code, u.now, c.line+" -o json")
 			if c.code != 2 {
 				u.keeps("the JSON of "+c.line, u.fields(old.stdout), u.fields(now.stdout))

@@ -16,7 +16,7 @@ import (
 // The sandbox cannot stand in for that server, because no check asks it.
 func TestConnections(t *testing.T) {
 	const own, admin = "/root/.kube/config", "/etc/kubernetes/admin.conf"
-	eachReleaseSince(t, "0.7.0", func(u *upgrade) {
+	withNewestRelease(t, func(u *upgrade) {
 		host := light.Start(u, light.Options{FewControllers: true})
 		require.NoError(u, os.WriteFile(host.Path("/usr/local/bin/release"), []byte(read(u, u.old.program)), 0o755))
 		compare := func(code int, shown string) {

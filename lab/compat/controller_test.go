@@ -58,7 +58,7 @@ hosts: {m2: {sudo_password: for the host, vars: {token: only-m2}}}
 
 // TestPlugins compares what both programs tell a plug-in, and what they make of its answers.
 func TestPlugins(t *testing.T) {
-	eachReleaseSince(t, "0.2.0", func(u *upgrade) {
+	withNewestRelease(t, func(u *upgrade) {
 		u.emptyHosts("")
 		u.write(".config/certbook/actions/certbook-action-pool", read(u, "testdata/pool.sh"))
 		const (
@@ -105,7 +105,7 @@ func TestSavedPlans(t *testing.T) {
 
 // TestMessages compares what the run of a timer tells others.
 func TestMessages(t *testing.T) {
-	eachReleaseSince(t, "0.2.0", func(u *upgrade) {
+	withNewestRelease(t, func(u *upgrade) {
 		bodies := make(chan []byte, 8)
 		server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body) // a part of it is not JSON
@@ -141,7 +141,7 @@ func TestPrinted(t *testing.T) {
 			require.Contains(u, u.want(0, u.now, "audit show "+id).stdout, shown, v.name)
 			require.Contains(u, u.want(0, u.now, "report -o markdown "+id).stdout, shown, v.name)
 		}
-		u.keeps("the JSON of a run that prints", reports[0], reports[1])
+		u.keepsPrinted("the JSON of a run that prints", reports[0], reports[1])
 		u.want(0, u.now, "audit verify")
 	})
 }
@@ -157,6 +157,6 @@ func TestTimerThatCouldNotStart(t *testing.T) {
 			samples = append(samples, metrics(u.take("certbook.prom")))
 			require.Contains(u, u.alike("status"), "run-comand", v.name)
 		}
-		u.keeps("the metrics of a run that could not start", samples[0], samples[1])
+		u.keepsPrinted("the metrics of a run that could not start", samples[0], samples[1])
 	})
 }

@@ -1,4 +1,7 @@
-// Package compat holds today's program to what the releases accepted, printed and stored: make compat.
+// Package compat holds today's program to the two promises in docs/upgrading.md: make compat.
+//
+// Flags, JSON, documents and the manual's Go program are compared with the newest release only. Stored data and the
+// command lines of installed timers are tried with every release.
 //
 // Nothing is recorded here. Each release is built from the repository's history, once, and is itself
 // the judge of what has to work. A difference is allowed only if the manual names it in backquotes, in the

@@ -62,7 +62,7 @@ func (u *upgrade) copyPlaybooks() []string {
 
 // TestDocumentsOfTheRelease lints its playbooks, and each example with them and with today's.
 func TestDocumentsOfTheRelease(t *testing.T) {
-	eachRelease(t, func(u *upgrade) {
+	withNewestRelease(t, func(u *upgrade) {
 		u.write("inventory.yaml", everyGroup)
 		u.write("secrets.age", u.sealed("version: 1\n"))
 		u.write("with-secrets.yaml", everyGroup+"secrets: secrets.age\n")
@@ -149,7 +149,7 @@ func reading(names ...string) string {
 }
 
 func TestDocumentsWithEveryAction(t *testing.T) {
-	eachRelease(t, func(u *upgrade) {
+	withNewestRelease(t, func(u *upgrade) {
 		u.write("inventory.yaml", everyGroup)
 		old, now := u.actions(u.old), u.actions(u.now)
 		require.Contains(u, old["renew-certs"].arguments, "before")
@@ -210,7 +210,7 @@ func inserted(where, id, step string) string {
 // TestDocumentsThatChangePlaybooks uses every variable, play and step of the release's playbooks in
 // overlays for today's.
 func TestDocumentsThatChangePlaybooks(t *testing.T) {
-	eachRelease(t, func(u *upgrade) {
+	withNewestRelease(t, func(u *upgrade) {
 		u.write("inventory.yaml", everyGroup)
 		actions := u.actions(u.old)
 		for _, name := range u.copyPlaybooks() {
@@ -311,7 +311,7 @@ func (u *upgrade) keys(text string) (allowed, required facts) {
 
 // TestDocumentSchemas compares the keys of all kinds of documents, and the fields of -o json.
 func TestDocumentSchemas(t *testing.T) {
-	eachRelease(t, func(u *upgrade) {
+	withNewestRelease(t, func(u *upgrade) {
 		for _, file := range glob(u, u.old.source, "schema/*.schema.json") {
 			kind := strings.TrimSuffix(filepath.Base(file), ".schema.json")
 			old, always := u.keys(read(u, file))

@@ -74,7 +74,7 @@ func (h haproxies) requireNew(master string) {
 func TestOtherCertificatesRolledBack(t *testing.T) {
 	eachReleaseSince(t, "0.4.0", func(u *upgrade) {
 		h := newHaproxies(u, "ca_host: m1, validity: 365d")
-		u.alike("check --warn 2d" + withHaproxy)
+		u.answersAlike("check --warn 2d" + withHaproxy)
 		u.want(0, u.old, "run --yes"+withHaproxy)
 		id, _ := u.lastRun()
 		h.requireNew("m1")

@@ -128,16 +128,15 @@ var (
 // isTried leaves out the releases between the oldest and the newest unless they are asked for, so that a new release
 // does not make the tests take longer. With -short, it also leaves out the oldest.
 func isTried(t *testing.T, r release.Release) bool {
-	oldest, newest := release.Earlier[0], release.Earlier[len(release.Earlier)-1]
 	switch {
 	case *onlyRelease != "":
 		return r == release.Earlier[position(t, *onlyRelease)]
 	case *everyRelease:
 		return true
 	case testing.Short():
-		return r == newest
+		return r == newest()
 	}
-	return r == oldest || r == newest
+	return r == release.Earlier[0] || r == newest()
 }
 
 // triedSince returns the releases to try, from the first one that has a feature.
@@ -151,7 +150,13 @@ func triedSince(t *testing.T, first string) []release.Release {
 	return tried
 }
 
-// eachRelease runs a test for each release that is tried.
+// newest returns the release whose manual is promised.
+func newest() release.Release { return release.Earlier[len(release.Earlier)-1] }
+
+// withNewestRelease runs a test of what only the newest release promises, such as flags, JSON and documents.
+func withNewestRelease(t *testing.T, test func(*upgrade)) { eachReleaseSince(t, newest().Number, test) }
+
+// eachRelease runs a test of stored data for each release that is tried.
 func eachRelease(t *testing.T, test func(*upgrade)) {
 	eachReleaseSince(t, release.Earlier[0].Number, test)
 }

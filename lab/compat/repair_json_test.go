@@ -48,8 +48,8 @@ func (u *upgrade) keepsRepair(outcome, line string, damage func()) {
 	require.Equal(u, outcome, u.repairEnding(old.stdout)["outcome"], old.stderr)
 	damage()
 	now := u.want(old.code, u.now, line)
-	u.keeps("the JSON of "+line, u.fields(old.stdout), u.fields(now.stdout))
-	u.keeps("the ending of "+line, u.repairEnding(old.stdout), u.repairEnding(now.stdout))
+	u.keepsPrinted("the JSON of "+line, u.fields(old.stdout), u.fields(now.stdout))
+	u.keepsPrinted("the ending of "+line, u.repairEnding(old.stdout), u.repairEnding(now.stdout))
 }
 
 // TestRepairAsJSON compares dry runs and repairs, and reads the runs that the repair of the release has stored.

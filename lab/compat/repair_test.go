@@ -27,10 +27,8 @@ func TestRepairCodesOfFindings(t *testing.T) {
 		}
 		return all
 	}
-	eachReleaseSince(t, "0.5.0", func(u *upgrade) {
-		old := codes(u.old)
-		delete(old, "cannot-load") // Releases after 0.5.0 still listed this code, but never reported it.
-		u.keeps("the codes of findings", old, codes(u.now))
+	withNewestRelease(t, func(u *upgrade) {
+		u.keeps("the codes of findings", codes(u.old), codes(u.now))
 	})
 }
 
@@ -68,7 +66,10 @@ func (u *upgrade) keepsDiagnosis(firstStep string) {
 	u.Helper()
 	old := u.diagnosis(u.run(u.old, "check -o json"+allMasters).stdout)
 	require.Equal(u, firstStep, old["route"])
-	u.keeps("the diagnosis", old, u.diagnosis(u.alike("check"+allMasters)))
+	now := u.diagnosis(u.run(u.now, "check -o json"+allMasters).stdout)
+	require.Equal(u, firstStep, now["route"])
+	u.keepsPrinted("the diagnosis", old, now)
+	u.answersAlike("check" + allMasters)
 }
 
 // wantOfBoth runs a command that must have this exit code with both programs.
@@ -104,7 +105,7 @@ func (u *upgrade) requirePersonForLostKey(code int) {
 
 // TestRepairExitCodes takes one cluster through the states in which a repair ends differently.
 func TestRepairExitCodes(t *testing.T) {
-	eachReleaseSince(t, "0.5.0", func(u *upgrade) {
+	withNewestRelease(t, func(u *upgrade) {
 		u.sandbox("--expired")
 		expired := u.files("m1", "m2", "m3")
 		u.keepsDiagnosis("repair run recover")

@@ -70,7 +70,7 @@ insert:
 		canary := u.files("c1/m1")
 
 		require.Equal(u, halted, u.parseStatus(u.alike("fleet status fleet.yaml")))
-		u.keeps("the metrics of a fleet",
+		u.keepsPrinted("the metrics of a fleet",
 			metrics(u.run(u.old, "fleet status fleet.yaml -o prometheus").stdout),
 			metrics(u.run(u.now, "fleet status fleet.yaml -o prometheus").stdout))
 		u.want(5, u.now, rollOut)
@@ -94,7 +94,7 @@ func TestRolloutKilled(t *testing.T) {
 	eachReleaseSince(t, "0.3.0", func(u *upgrade) {
 		u.sandbox("--fleet 2 --try")
 		u.write("fleet.yaml", fmt.Sprintf(twoClusters, ""))
-		u.alike("fleet check fleet.yaml")
+		u.answersAlike("fleet check fleet.yaml")
 		restore := u.killAtRestart("box/c2/m2", "true")
 		require.Equal(u, -1, u.runExposed(u.old, rollOut), read(u, u.dir, "output"))
 		u.awaitAbandonedLocks(" -i box/c2/inventory.yaml")

@@ -118,10 +118,10 @@ func TestRunFinished(t *testing.T) {
 		u.signingKey()
 		u.copyPlaybooks()
 		before := u.files("m1", "m2")
-		u.alike("check" + hosts)
-		u.alike("plan --detailed-exitcode" + hosts)
+		u.answersAlike("check" + hosts)
+		u.answersAlike("plan --detailed-exitcode" + hosts)
 		if old := u.run(u.old, "check -o prometheus"+hosts); old.code != 2 {
-			u.keeps("the metrics", metrics(old.stdout), metrics(u.want(old.code, u.now, "check -o prometheus"+hosts).stdout))
+			u.keepsPrinted("the metrics", metrics(old.stdout), metrics(u.want(old.code, u.now, "check -o prometheus"+hosts).stdout))
 		}
 		if !u.had("", "status") { // Today's checks have stored a status, which the user of that release would not have.
 			require.NoError(u, os.RemoveAll(u.path("runs/.status")))
@@ -150,7 +150,7 @@ func TestRunFinished(t *testing.T) {
 		}
 		again := u.want(0, u.now, "run copies/renew.yaml"+flags).stdout
 		u.requireRenewed(u.path("box/m2/etc/kubernetes/pki"))
-		u.keeps("the JSON of a run", u.fields(report), u.fields(again))
+		u.keepsPrinted("the JSON of a run", u.fields(report), u.fields(again))
 		_, newLog := u.lastRun()
 		timing := regexp.MustCompile(`(?m)^.*"event":("step-waiting"|"step-retry"|"command".*"error":).*$`)
 		u.keeps("the log", u.fields(timing.ReplaceAllString(log, "")), u.fields(newLog))
@@ -257,7 +257,7 @@ func TestRunKilledDuringARecovery(t *testing.T) {
 	eachRelease(t, func(u *upgrade) {
 		u.masters("--expired")
 		u.want(4, u.old, "check"+hosts)
-		u.alike("check" + hosts)
+		u.answersAlike("check" + hosts)
 		u.killedRun("recover")
 		u.requireResumed()
 	})

@@ -93,3 +93,27 @@ func TestRetiredCluster(t *testing.T) {
 		require.Contains(u, u.want(3, u.now, "status").stdout, inventory)
 	})
 }
+
+// TestEtcdHostsInTheStatus has the release find an etcd host that is due. Today's status must still know that only
+// external-etcd renews it, also after a check of the masters.
+func TestEtcdHostsInTheStatus(t *testing.T) {
+	eachReleaseSince(t, "0.15.0", func(u *upgrade) {
+		u.sandbox("--try")
+		for _, ofMasters := range []string{"manifests/kube-*", "*.conf", "pki/*.*"} {
+			for _, file := range glob(u, u.dir, "box/m3/etc/kubernetes", ofMasters) {
+				require.NoError(u, os.Remove(file))
+			}
+		}
+		inventory := "version: 1\ngroups: {masters: {hosts: [m1, m2]}, etcd: {hosts: [m3]}}\nhosts:\n"
+		for _, host := range []string{"m1", "m2", "m3"} {
+			inventory += "  " + host + ": {connection: local, root: " + u.path("box/"+host) + "}\n"
+		}
+		u.write("inventory.yaml", inventory)
+		u.want(3, u.old, "check --limit m3"+hosts)
+
+		require.Contains(u, u.alike("status"), `"etcd_host": true`)
+		require.Contains(u, u.want(3, u.now, "status").stdout, "external-etcd")
+		u.run(u.now, "check --limit masters"+hosts)
+		require.Contains(u, u.want(3, u.now, "status -o json").stdout, `"etcd_host": true`)
+	})
+}

@@ -108,13 +108,10 @@ func (u *upgrade) worker(fleet, certbook version, fleetAndServer string) *tempor
 	return worker
 }
 
-// TestTemporalRollout replaces the worker on a real server while a rollout waits for an approval. It also
-// compares the commands of certbook-fleet.
+// TestTemporalRollout replaces the worker on a real server while a rollout waits for an approval.
 func TestTemporalRollout(t *testing.T) {
 	eachReleaseSince(t, "0.3.0", func(u *upgrade) {
 		old, now := u.fleetPrograms()
-		require.Contains(u, u.keepsCommands("certbook-fleet", old, now), " approve")
-
 		u.sandbox("--fleet 2 --try")
 		u.write("fleet.yaml", strings.Replace(fmt.Sprintf(twoClusters, ""), "{name: rest}", "{name: rest, approval: true}", 1))
 		u.playbook(`{id: note, action: write-file, with: {dest: /etc/note, text: rolled out}}`)
@@ -129,7 +126,7 @@ func TestTemporalRollout(t *testing.T) {
 
 		u.worker(now, u.now, fleet)
 		status := u.want(3, now, "status -o json "+fleet).stdout
-		u.keeps("the JSON of certbook-fleet status", u.fields(waiting), u.fields(status))
+		u.keepsPrinted("the JSON of certbook-fleet status", u.fields(waiting), u.fields(status))
 		require.Equal(u, u.parseStatus(waiting), u.parseStatus(status))
 
 		// A plan holds only for the version that made it, so today's plan needs an approval of its own.
@@ -168,5 +165,12 @@ func TestTemporalHalt(t *testing.T) {
 		finished := u.parseStatus(u.run(now, "status -o json "+fleet).stdout)
 		require.Equal(u, "complete", finished.Rollout.Phase)
 		require.FileExists(u, u.path("prod/made"))
+	})
+}
+
+func TestTemporalCommandsAndFlags(t *testing.T) {
+	withNewestRelease(t, func(u *upgrade) {
+		old, now := u.fleetPrograms()
+		require.Contains(u, u.keepsCommands("certbook-fleet", old, now), " approve")
 	})
 }

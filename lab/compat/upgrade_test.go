@@ -173,8 +173,24 @@ func (u *upgrade) fields(text string) facts {
 	return all
 }
 
+// keepsPrinted is keeps for what a program prints. That is only promised for the newest release.
+func (u *upgrade) keepsPrinted(what string, old, now facts) {
+	u.Helper()
+	if u.old.name == newest().Number {
+		u.keeps(what, old, now)
+	}
+}
+
+// answersAlike is alike for a command that reads the hosts. Its answer is only promised for the newest release.
+func (u *upgrade) answersAlike(line string) {
+	u.Helper()
+	if u.old.name == newest().Number {
+		u.alike(line)
+	}
+}
+
 // alike runs a command that changes nothing with both programs. Today's must have the same exit code, and
-// all JSON fields. It returns today's output.
+// all JSON fields, which shows that it has read all that the release has stored. It returns today's output.
 func (u *upgrade) alike(line string) string {
 	u.Helper()
 	old := u.run(u.old, line+" -o json")
