@@ -185,18 +185,19 @@ func Registry(c Context) engine.Registry {
 		"find-left-out": workloads.FindLeftOutSpec(),    // finds nodes that are not in the inventory
 
 		// New keys for CAs and service accounts.
-		"plan-rotation":        rotate.PlanRotationSpec(),            // reads from the hosts which stages remain
-		"require-nodes":        workloads.RequireNodesSpec(),         // refuses to begin while a node is left out
-		"make-keys":            rotate.MakeKeysSpec(),                // makes the new keys on one master
-		"rotate-files":         replacing(rotate.RotateFilesSpec()),  // changes which key a host trusts, and which one signs
-		"reissue-certs":        replacing(rotate.ReissueCertsSpec()), // has the new CA sign what the old one has signed
-		"publish-rotation":     workloads.PublishRotationSpec(),      // brings a stage to pods and to nodes that join
-		"find-outsiders":       workloads.FindOutsidersSpec(),        // finds users and programs that need new credentials
-		"check-issuer":         workloads.CheckIssuerSpec(),          // reports services that need the new sa.pub early
-		"find-copies":          workloads.FindCopiesSpec(),           // finds Secrets and ConfigMaps with the CA or its certificates
-		"update-copies":        workloads.UpdateCopiesSpec(),         // changes them stage by stage, and rolls their pods
-		"require-nothing-left": rotate.RequireNothingLeftSpec(),      // refuses to drop a key that is still needed
-		"forget-keys":          rotate.ForgetKeysSpec(),              // removes the keys that were kept for backing out
+		"plan-rotation":         rotate.PlanRotationSpec(),            // reads from the hosts which stages remain
+		"require-nodes":         workloads.RequireNodesSpec(),         // refuses to begin while a node is left out
+		"make-keys":             rotate.MakeKeysSpec(),                // makes the new keys on one master
+		"rotate-files":          replacing(rotate.RotateFilesSpec()),  // changes which key a host trusts, and which one signs
+		"reissue-certs":         replacing(rotate.ReissueCertsSpec()), // has the new CA sign what the old one has signed
+		"publish-rotation":      workloads.PublishRotationSpec(),      // brings a stage to pods and to nodes that join
+		"find-outsiders":        workloads.FindOutsidersSpec(),        // finds users and programs that need new credentials
+		"check-issuer":          workloads.CheckIssuerSpec(),          // reports services that need the new sa.pub early
+		"find-copies":           workloads.FindCopiesSpec(),           // finds Secrets and ConfigMaps with the CA or its certificates
+		"update-copies":         workloads.UpdateCopiesSpec(),         // changes them stage by stage, and rolls their pods
+		"require-kubelet-trust": rotate.RequireKubeletTrustSpec(),     // refuses to let a CA sign that a kubelet does not trust
+		"require-nothing-left":  rotate.RequireNothingLeftSpec(),      // refuses to drop a key that is still needed
+		"forget-keys":           rotate.ForgetKeysSpec(),              // removes the keys that were kept for backing out
 
 		// Repair and rollback.
 		"repair-run": undo.RepairRunSpec(),                              // cleans up after an interrupted run

@@ -207,6 +207,18 @@ plays:
           stage: ${vars.stage}
           leave_out: ${vars.leave_out}
 
+  # A kubelet may have its own copy of the CA, which the stage trust has not changed.
+  - name: trust of the kubelets
+    hosts: [masters, workers]
+    may_be_empty: true
+    serial: all
+    on_failure: stop
+    steps:
+      - id: kubelet_trust
+        action: require-kubelet-trust
+        when: steps.course.sign && steps.course.open
+        with: {rotations: "${steps.course.rotations}", leave_out: "${vars.leave_out}"}
+
   - name: sign
     hosts: [etcd, masters]
     may_be_empty: true

@@ -32,6 +32,7 @@ type Kubelet struct {
 	RotationOff        bool   // whether rotation of its client certificate is disabled
 	ServerTLSBootstrap bool   // whether it requests its serving certificate from the cluster, which somebody must approve
 	ServingCert        string // tlsCertFile: a configured serving certificate; "" if the kubelet generates its own
+	ClientCA           string // clientCAFile: the CAs with which it verifies its clients, or ""
 	Address            string // host:port of its API, for connections from the same host
 	HealthURL          string // URL of its health endpoint; "" if disabled
 	SwapAllowed        bool   // whether it starts with swap enabled
@@ -62,6 +63,7 @@ func (l Layout) readKubelet() Kubelet {
 	if file := cmp.Or(args.Value("tls-cert-file"), settings.PathInFiles("tlsCertFile")); file != "" {
 		k.ServingCert = path.Clean(file)
 	}
+	k.ClientCA = args.absolutePath("client-ca-file", settings.PathInFiles("authentication.x509.clientCAFile"))
 
 	address := settings.Text("address", "address")
 	port := decimal(cmp.Or(settings.Text("port", "port"), "10250"))

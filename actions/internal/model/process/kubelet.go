@@ -3,6 +3,7 @@ package process
 import (
 	"cmp"
 	"path"
+	"strings"
 
 	"gopkg.in/yaml.v3"
 
@@ -64,11 +65,12 @@ func KubeletDropIns(flags Flags) string {
 	return path.Join(dir, "*.conf")
 }
 
-// inFiles returns the value of a key in the last file that has it, or fallback.
+// inFiles returns the value of a key in the last file that has it, or fallback. Dots separate the parts of a nested key.
 func (k Kubelet) inFiles(key, fallback string) string {
+	parts := strings.Split(key, ".")
 	for _, document := range k.documents {
-		if input.Get(document, key) != nil {
-			fallback = input.Text(document, key)
+		if input.Get(document, parts...) != nil {
+			fallback = input.Text(document, parts...)
 		}
 	}
 	return fallback

@@ -65,7 +65,7 @@ func (a *requireNodes) Check(ctx context.Context, p engine.Probe) (res engine.Re
 	if len(unexcused) > 0 {
 		return res, display.Errorf("these nodes are offline, have failed, or are not in the group workers: %s; "+
 			"fix that, or go on without them: --set 'leave_out=[%s]'",
-			display.Names(unexcused, node.MaxNamed), strings.Join(left.workers, ","))
+			display.Names(unexcused, node.MaxNamed), strings.Join(slices.Concat(a.LeaveOut, unexcused), ","))
 	}
 	if len(left.workers) > 0 {
 		res.Findings = []engine.Finding{engine.NewFinding(
