@@ -28,6 +28,7 @@ func (b *builder) addPlay(play schema.Play) {
 		b.reportRefusedSettings(name)
 	}
 	planned.Batches = play.Serial.Batches(hosts)
+	planned.isDivisible = mayDivide(play)
 	b.warnOfHostOrder(play, planned.Batches)
 	planned.maxFailures = b.maxFailures(play, planned.continues(), len(hosts))
 	planned.Steps = b.compileSteps(play.Steps, planned)

@@ -103,7 +103,8 @@ type PlannedPlay struct {
 	Steps     []PlannedStep
 	Finally   []PlannedStep
 
-	maxFailures int // how many hosts may fail before the run ends
+	maxFailures int  // how many hosts may fail before the run ends
+	isDivisible bool // a run may divide its only batch; see run_worker_batches.go
 
 	place    string // the first place that it declares, or ""
 	runsLast bool   // it has only finally, which runs at the end of each attempt, even after a failure

@@ -73,7 +73,9 @@ func (r *Runner) Run(ctx context.Context, plan *Plan, origin Origin) *Report {
 	if err := r.checkFields(plan); err != nil {
 		return &Report{Run: plan.Run, Outcome: OutcomeUnchanged, Err: err}
 	}
-	x := newExecution(r.withDefaults(), plan)
+	own := *plan // The run may divide the batches of a play, which must not change the caller's plan.
+	own.Plays = slices.Clone(plan.Plays)
+	x := newExecution(r.withDefaults(), &own)
 	x.start(origin)
 	if x.undecided != nil {
 		return x.report(ctx)

@@ -65,6 +65,7 @@ type opener struct {
 	Stage     string `yaml:"stage" doc:"the stage of a rotation"`
 	Down      bool   `yaml:"down" doc:"whether the host's control plane does not work"`
 	Emergency bool   `yaml:"emergency" doc:"whether nothing may hold up the run"`
+	Expired   bool   `yaml:"expired" doc:"whether the host is a worker whose kubelet has an expired client certificate"`
 
 	run *stepRun
 	err error // of evaluating the arguments
@@ -210,12 +211,16 @@ func (s *stepRun) afterHost() placeChange {
 	return c
 }
 
+// hasFailedInFinally reports whether a step in finally of a play has failed on the host.
+func (h *hostState) hasFailedInFinally(p *PlannedPlay) bool {
+	return slices.ContainsFunc(h.reports, func(r *StepReport) bool {
+		return r.Play == p.Name && r.Finally && r.Status == StatusFailed && !r.Tolerated && !r.Gate
+	})
+}
+
 // tellHooksOfFailure sets change.failed for the remaining hooks in finally, once a step there has failed on the host.
 func (x *execution) tellHooksOfFailure(p *PlannedPlay, h *hostState) {
-	hasFailed := func(r *StepReport) bool {
-		return r.Play == p.Name && r.Finally && r.Status == StatusFailed && !r.Tolerated && !r.Gate
-	}
-	if !slices.ContainsFunc(h.reports, hasFailed) {
+	if !h.hasFailedInFinally(p) {
 		return
 	}
 	for _, step := range stepsOn(h.name, p.Finally) {

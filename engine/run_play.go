@@ -35,9 +35,10 @@ func (x *execution) play(ctx context.Context, p *PlannedPlay) bool {
 	}
 	x.observed.note(x.hosts)
 	failed := x.refusalsIn(p)
+	takingTurns := x.divideWorkers(ctx, p)
 	for _, batch := range p.Batches {
 		x.regainRunLocks(ctx)
-		if x.halted(ctx) {
+		if x.halted(ctx) || !x.toleratesCleanup(p, takingTurns) {
 			return false
 		}
 		failed += x.batch(ctx, p, batch)

@@ -273,6 +273,10 @@ plays:
         with:
           node: ${steps.worker.node}
           kubeadm: ${steps.worker.kubeadm}
+          expired: >-
+            ${let found = steps.worker_expiry.certificates;
+            let client = any(found, .name == "kubelet-client") ? "kubelet-client" : "kubelet.conf";
+            any(found, .name == client && .state == "expired")}
 
       - id: worker_install
         action: install-certs

@@ -113,6 +113,10 @@ plays:
         with:
           node: ${steps.preflight.node}
           kubeadm: ${steps.preflight.kubeadm}
+          expired: >-
+            ${let found = steps.expiry.certificates;
+            let client = any(found, .name == "kubelet-client") ? "kubelet-client" : "kubelet.conf";
+            any(found, .name == client && .state == "expired")}
 
       - id: restore_worker
         action: restore-worker

@@ -222,7 +222,7 @@ func (p *Play) patch(patch PlayPatch) {
 	}
 	maps.Copy(p.Vars, patch.Vars)
 	if patch.Serial != nil {
-		p.Serial = *patch.Serial
+		p.Serial, p.IsSerialFromOverlay = *patch.Serial, true
 	}
 	if patch.OnFailure != "" {
 		p.OnFailure = patch.OnFailure

@@ -48,7 +48,7 @@ type Place struct {
 	Name   string    `yaml:"place" required:"true" enum:"before_run|before_host|after_host|always_after_host|after_run" doc:"the hook point"`
 	When   *Text     `yaml:"when" examples:"[vars.restart != 'none']" doc:"an expression; if it is false, these hooks are skipped"`
 	Ignore []Text    `yaml:"ignore" examples:"[[root_kubeconfig]]" doc:"with before_host: the ids of minor steps. If only these would change a host, its hooks, such as a drain, are skipped"`
-	With   Arguments `yaml:"with" examples:"[{stage: trust}]" doc:"with before_run and before_host: the values of node, kubeadm, stage, down and emergency in change"`
+	With   Arguments `yaml:"with" examples:"[{stage: trust}]" doc:"with before_run and before_host: the values of node, kubeadm, stage, down and emergency in change; with expired, a worker does not wait for its turn"`
 
 	Pos Pos
 

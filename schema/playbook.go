@@ -40,7 +40,8 @@ type Play struct {
 	Steps   Steps `yaml:"steps" required:"true" doc:"the steps, in order"`
 	Finally Steps `yaml:"finally" doc:"steps that always run on every host of a batch, even after a failure"`
 
-	Places []Place // those that Steps and Finally declare, in their order
+	Places              []Place // those that Steps and Finally declare, in their order
+	IsSerialFromOverlay bool    // An overlay has set Serial.
 }
 
 // Step is one action with its arguments, condition, retries and timeout.

@@ -77,6 +77,12 @@ func (s *Serial) unmarshal(d *Decoder, v Value) {
 	}
 }
 
+// IsAll reports whether all hosts form one batch, however many they are.
+func (s Serial) IsAll() bool {
+	sizes := s.sizes()
+	return len(sizes) == 0 || sizes[0].Percent == 100
+}
+
 // Batches divides the hosts of a play. Each batch has at least one.
 func (s Serial) Batches(hosts []string) [][]string {
 	var batches [][]string

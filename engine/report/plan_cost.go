@@ -29,8 +29,10 @@ func (p *planned) pace() string {
 func pace(play engine.PlayReport) string {
 	most := 0
 	var sizes []string // of the batches that are larger than those before them
-	for _, batch := range play.Batches {
-		if len(batch) > most {
+	for i, batch := range play.Batches {
+		// The hosts without hooks may go together, before the workers with hooks take turns.
+		beginsTurns := i == 1 && len(batch) < most && len(play.Batches) > 2
+		if len(batch) > most || beginsTurns {
 			most = len(batch)
 			sizes = append(sizes, strconv.Itoa(most))
 		}
@@ -40,7 +42,7 @@ func pace(play engine.PlayReport) string {
 		return ""
 	case len(play.Batches) == 1:
 		return display.Message("all at once")
-	case most == 1:
+	case most == 1 && len(sizes) == 1:
 		return display.Message("one after the other")
 	}
 	return display.Message("%s at a time", strings.Join(sizes, ", then "))

@@ -229,6 +229,7 @@ m2
 func TestPaceOfPlan(t *testing.T) {
 	for want, sizes := range map[string][]int{
 		"3 at a time:": {3, 3, 1}, "1, then 3, then 4 at a time:": {1, 3, 4, 1}, "one after the other:": {1, 1}, "all at once:": {4},
+		"5, then 1, then 2 at a time:": {5, 1, 2, 2}, "5, then 1 at a time:": {5, 1, 1},
 	} {
 		var hosts []string
 		play := engine.PlayReport{Name: "p", Group: "workers"}
