@@ -48,12 +48,25 @@ func (m Manifest) EtcdctlArgv(endpoint string, words ...string) []string {
 		}
 	}
 	argv = append(argv, "--endpoints="+endpoint)
-	if m.Unit != "" { // etcdctl refuses a flag whose variable is set too, as in a shell that has read the unit's environment.
-		argv = append([]string{"env", "-i", "PATH=" + path.Dir(path.Join("/", m.program)) + ":/usr/local/bin:/usr/bin", "ETCDCTL_API=3"}, argv...)
-	} else if v, err := m.Version(); err == nil && v.Compare(etcdctlV3) < 0 {
-		argv = append([]string{"env", "ETCDCTL_API=3"}, argv...)
+	argv = append(argv, words...)
+
+	// etcdctl refuses a flag whose variable is set too. A shell may have read the environment of a unit.
+	if m.Unit != "" {
+		return append([]string{"env", "-i", "PATH=" + path.Dir(path.Join("/", m.program)) + ":/usr/local/bin:/usr/bin", "ETCDCTL_API=3"}, argv...)
 	}
-	return append(argv, words...)
+	argv = slices.DeleteFunc(argv, m.setsEtcdctlFlag)
+	if v, err := m.Version(); err == nil && v.Compare(etcdctlV3) < 0 {
+		return append([]string{"env", "ETCDCTL_API=3"}, argv...)
+	}
+	return argv
+}
+
+// setsEtcdctlFlag reports whether a word is a flag whose variable the container has, such as ETCDCTL_CERT for --cert.
+func (m Manifest) setsEtcdctlFlag(word string) bool {
+	flag, isFlag := strings.CutPrefix(word, "--")
+	name, _, _ := strings.Cut(flag, "=")
+	_, isSet := m.variables["ETCDCTL_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))]
+	return isFlag && isSet
 }
 
 // ClientURL returns the member's client URL for connections from the same host, or "".

@@ -50,7 +50,7 @@ type Manifest struct {
 	mounts      process.Mounts       // of the container
 	program     string               // of a unit
 	environment []string             // environment files of a unit
-	variables   map[string]string    // environment variables of a unit
+	variables   map[string]string    // environment variables of the unit or the container
 }
 
 type httpProbe struct{ scheme, host, port, path string }
@@ -89,7 +89,8 @@ func ParseManifest(file string, data []byte) (Manifest, error) {
 		return Manifest{}, fmt.Errorf("manifest %q: %q is not a valid container name", file, input.Clip(m.Component))
 	}
 	m.Args = commandArgs(input.Texts(c, "command"), input.Texts(c, "args"))
-	expandVariables(m.Args, c)
+	m.variables = variablesOf(c)
+	expandVariables(m.Args, m.variables)
 	m.probes = httpProbes(c)
 	m.HostPaths, m.mounts = hostPathsOf(root), process.MountsOf(root, c)
 	return m, nil
@@ -148,20 +149,26 @@ func commandArgs(command, args []string) Args {
 // variableReference matches $(NAME) in the arguments of a container.
 var variableReference = lazy.Regexp(`\$\([\w.-]+\)`)
 
-// expandVariables replaces the references to those variables of a container whose values are in its manifest, as the
-// kubelet does.
-func expandVariables(args Args, container *yaml.Node) {
+// variablesOf returns the environment variables of a container. A value that is not in its manifest is empty.
+func variablesOf(container *yaml.Node) map[string]string {
 	values := map[string]string{}
 	for _, variable := range input.Items(container, "env") {
-		values["$("+input.Text(variable, "name")+")"] = input.Text(variable, "value")
+		values[input.Text(variable, "name")] = input.Text(variable, "value")
 	}
+	return values
+}
+
+// expandVariables replaces the references to those variables of a container whose values are in its manifest, as the
+// kubelet does.
+func expandVariables(args Args, values map[string]string) {
 	room := input.MaxFile // The references must not blow a small file up.
 	for i, word := range args {
 		args[i] = variableReference().ReplaceAllStringFunc(word, func(reference string) string {
-			if room -= len(values[reference]); room < 0 {
+			value := values[strings.Trim(reference, "$()")]
+			if room -= len(value); room < 0 {
 				return reference
 			}
-			return cmp.Or(values[reference], reference)
+			return cmp.Or(value, reference)
 		})
 	}
 }

@@ -27,21 +27,17 @@ insert:
         action: run-command
         when: vars.careful && "masters" in host.groups && not change.down
         with:
-          argv:
-            - kubectl
-            - --kubeconfig=/etc/kubernetes/admin.conf
-            - --namespace=kube-system
-            - exec
-            - etcd-${change.node}
-            - --
-            - etcdctl
-            - --cacert=/etc/kubernetes/pki/etcd/ca.crt
-            - --cert=/etc/kubernetes/pki/etcd/healthcheck-client.crt
-            - --key=/etc/kubernetes/pki/etcd/healthcheck-client.key
-            - --endpoints=https://127.0.0.1:2379
-            - snapshot
-            - save
-            - /var/lib/etcd/before-${change.playbook}.db
+          argv: [sh, -s, "etcd-${change.node}", "/var/lib/etcd/before-${change.playbook}.db"]
+          stdin: |
+            # etcdctl refuses a flag whose variable the pod sets.
+            unless_set() { grep -qsw "^[^#]*$1" /etc/kubernetes/manifests/etcd.yaml || echo "$2"; }
+            pki=/etc/kubernetes/pki/etcd
+            kubectl --kubeconfig=/etc/kubernetes/admin.conf --namespace=kube-system exec "$1" -- etcdctl \
+              $(unless_set ETCDCTL_ENDPOINTS --endpoints=https://127.0.0.1:2379) \
+              $(unless_set ETCDCTL_CACERT --cacert=$pki/ca.crt) \
+              $(unless_set ETCDCTL_CERT --cert=$pki/healthcheck-client.crt) \
+              $(unless_set ETCDCTL_KEY --key=$pki/healthcheck-client.key) \
+              snapshot save "$2"
           harmless: true
         retry: {attempts: 6, delay: 2s}    # After a renewal, each API server fails one exec.
 

@@ -16,21 +16,19 @@ insert:
         action: run-command
         when: '"masters" in host.groups && not change.down'
         with:
-          argv:
-            - kubectl
-            - --kubeconfig=/etc/kubernetes/admin.conf
-            - --namespace=kube-system
-            - exec
-            - etcd-${change.node}
-            - --
-            - etcdctl    # before Kubernetes 1.17, put two items before it: env and ETCDCTL_API=3
-            - --endpoints=https://127.0.0.1:2379
-            - --cacert=/etc/kubernetes/pki/etcd/ca.crt
-            - --cert=/etc/kubernetes/pki/etcd/healthcheck-client.crt
-            - --key=/etc/kubernetes/pki/etcd/healthcheck-client.key
-            - snapshot
-            - save
-            - /var/lib/etcd/before-renewal.db    # on this master; replaces that of the last renewal
+          # The file is on this master, and replaces that of the last renewal.
+          argv: [sh, -s, "etcd-${change.node}", /var/lib/etcd/before-renewal.db]
+          stdin: |
+            # etcdctl refuses a flag whose variable the pod sets.
+            unless_set() { grep -qsw "^[^#]*$1" /etc/kubernetes/manifests/etcd.yaml || echo "$2"; }
+            pki=/etc/kubernetes/pki/etcd
+            # Before Kubernetes 1.17, write env ETCDCTL_API=3 in front of etcdctl.
+            kubectl --kubeconfig=/etc/kubernetes/admin.conf --namespace=kube-system exec "$1" -- etcdctl \
+              $(unless_set ETCDCTL_ENDPOINTS --endpoints=https://127.0.0.1:2379) \
+              $(unless_set ETCDCTL_CACERT --cacert=$pki/ca.crt) \
+              $(unless_set ETCDCTL_CERT --cert=$pki/healthcheck-client.crt) \
+              $(unless_set ETCDCTL_KEY --key=$pki/healthcheck-client.key) \
+              snapshot save "$2"
           harmless: true
         # After its client certificate was replaced, each API server fails its first
         # request to a kubelet. So there must be more attempts than masters.
