@@ -13,6 +13,7 @@ func TestOrderOfEtcdMembers(t *testing.T) {
 		"ggg": {false, false}, "ggx": {false, false}, "xdd": {false, false}, "ccc": {false, false},
 		"gdx": {true, false}, "dcg": {true, false}, "dxggg": {false, false}, "dxxgg": {true, false},
 		"xxx": {true, true}, "xx-": {true, true}, "x--": {false, false}, "x": {false, true},
+		"x-": {false, false}, "xx--": {false, false}, "xxx-": {true, true}, // Exactly half is not out of service.
 	} {
 		a := compareMasters{EtcdDown: map[string]bool{}, Healthy: map[string]bool{}}
 		for i, state := range members {

@@ -202,6 +202,14 @@ func TestRenewalSparesAnAPIServerWhoseEtcdHasExpired(t *testing.T) {
 	require.Contains(t, s.ends(3, append(restart, "--set", "restart_anyway=["+id+"]")...), "restarted")
 }
 
+func TestOneValidEndpointLetsTheAPIServerRestart(t *testing.T) {
+	t.Parallel()
+	expired, valid := serveEtcd(t, -nodetest.Day, oneYear), serveEtcd(t, 200*nodetest.Day, oneYear)
+	s := newSplitSandbox(t, 300*nodetest.Day, expired, valid, closedEtcd)
+	s.setGroups(onlyMasters)
+	require.Regexp(t, `restarted.*kube-apiserver`, s.ends(3, "run", "--yes", "--set", "force=true", "--set", "restart_all=true"))
+}
+
 func TestHealthyEtcdCausesNoLoginAndNoAlarm(t *testing.T) {
 	t.Parallel()
 	rotating := serveEtcd(t, 5*time.Hour, nodetest.Day)
