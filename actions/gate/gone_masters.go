@@ -29,13 +29,13 @@ func removalsOfMasters(ctx context.Context, p engine.Probe, members, servers gat
 	if reached >= max(members.out.Members, len(servers.pods)) {
 		return nil
 	}
-	for _, member := range members.listed {
-		if removal := etcdctl.Removal(ctx, p, members.member, members.listed, member); removal != "" {
+	for _, member := range members.verdict.Listed {
+		if removal := etcdctl.Removal(ctx, p, members.member, members.verdict.Listed, member); removal != "" {
 			offer(member.String(), removal)
 		}
 	}
 	for _, pod := range servers.pods {
-		hasHealthyMember := slices.ContainsFunc(members.listed, func(m kube.EtcdMember) bool {
+		hasHealthyMember := slices.ContainsFunc(members.verdict.Listed, func(m kube.EtcdMember) bool {
 			return m.Name == pod.Node && m.Healthy
 		})
 		if pod.Node != "" && slices.Contains(servers.missed, pod.Address) && !hasHealthyMember {

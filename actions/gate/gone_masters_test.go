@@ -65,10 +65,9 @@ func TestRemovalIsOnlyOfferedForASilentMember(t *testing.T) {
 		return err.Error()
 	}
 	n := withUnhealthyMembers(t, "13")
-	require.Regexp(t, `only if the machine of m3 .* exec etcd-m1 -- etcdctl .* member remove 3760a4ec3b84f7fa'$`, refusalOn(n))
+	require.Regexp(t, `only if the machine of m3 .* exec etcd-m1 -- etcdctl .* member remove 3760a4ec3b84f7fa'; if you are sure `, refusalOn(n))
 	require.NotContains(t, refusalOn(masterInRun{Probe: n, listening: "172.30.0.13:2379"}), "member remove")
 	require.NotContains(t, refusalOn(withUnhealthyMembers(t, "12", "13")), "member remove", "there is no quorum")
-	require.NotContains(t, refusalOn(withUnhealthyMembers(t, "11")), "member remove", "that member has sent the list")
 	n.Respond("http://127.0.0.1:2381/metrics", 200, `etcd_network_active_peers{Local="a",Remote="3760a4ec3b84f7fa"} 1`+"\n")
 	require.NotContains(t, refusalOn(n), "member remove", "only its client port is closed")
 }

@@ -11,8 +11,9 @@ import (
 
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/hostio/quorum"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/internal/hostio/startup"
-	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -51,8 +52,8 @@ func HealthGateSpec() engine.Spec {
 		Doc: `Checks the whole cluster from this host, before the host is changed:
 
 the other etcd members must have a quorum, unless the cluster is too small for
-that (from etcdctl in the container of this host's member, or from the member's
-metrics if there is no container tool);
+that (from etcdctl on this host or on another member, or else from the member's
+metrics and the hosts that run etcd);
 
 the other API servers must be a majority: /readyz and /livez of each are
 requested from here, at its own address;
@@ -139,7 +140,11 @@ func (a *HealthGate) refuse(ctx context.Context, p engine.Probe, members, server
 	}
 	fix := display.Message("fix that first; 'certbook check' shows whether certificates are the reason, and what repairs them")
 	sentences := append([]string{problems, fix}, removalsOfMasters(ctx, p, members, servers)...)
-	return a.endLongWait(p, errors.New(strings.Join(sentences, "; ")))
+	err := errors.New(strings.Join(sentences, "; "))
+	if members.verdict.Problem != "" && len(servers.problems) == 0 {
+		err = startinputs.WithWayPastQuorum(p, members.verdict, err)
+	}
+	return a.endLongWait(p, err)
 }
 
 // shortWait is how long the gate is retried before the run's first change. It is enough for an election.
@@ -166,8 +171,8 @@ type gate struct {
 	out                Health
 	problems, warnings []string
 
-	listed []kube.EtcdMember // These are the members of etcd, if etcdctl has listed them.
-	pods   []kube.Server     // These are the API servers that the cluster knows.
+	verdict quorum.Verdict // It says whether etcd can spare that member.
+	pods    []kube.Server  // These are the API servers that the cluster knows.
 
 	isDown bool     // This host's member of etcd, or its API server, serves nobody.
 	missed []string // The API servers that are not ready, if too few others are left.
@@ -181,113 +186,12 @@ func (g *gate) warn(format string, args ...any) {
 	g.warnings = append(g.warnings, display.Message(format, args...))
 }
 
-// unhealthy reports members or servers that are not healthy: as problems only if too few are
-// left.
+// unhealthy reports API servers that are not ready: as problems only if too few are left.
 func (g *gate) unhealthy(problems []string, healthy, all int) {
 	if node.CanSpareOne(healthy, all) {
 		g.warnings = append(g.warnings, problems...)
 	} else {
 		g.problems = append(g.problems, problems...)
-	}
-}
-
-// etcd checks the members that this host's member knows.
-func (g *gate) etcd(ctx context.Context, p engine.Probe) {
-	m, ok := g.layout.Pods.Component(kube.Etcd)
-	if !ok {
-		return
-	}
-	g.member = m
-	var members []kube.EtcdMember
-	var own string
-	err := node.Parallel(
-		func() (err error) { members, err = node.EtcdMembers(ctx, p, g.layout, m); return err },
-		func() error {
-			if url := m.HealthURL(); url != "" {
-				own = node.HealthProblem(ctx, p, nil, url)
-			}
-			return nil
-		},
-	)
-	if own != "" {
-		g.isDown = isOutOfQuorum(ctx, p, m)
-		if _, getErr := p.Get(ctx, m.HealthURL()); getErr != nil {
-			g.warn("the etcd member on this host does not answer, so the others already run without it: %s", own)
-		} else {
-			g.problem("the etcd member on this host is not healthy: %s", own)
-		}
-	}
-	if own == "" && m.HealthURL() != "" {
-		g.trustOwnMember(members, m)
-	}
-	if err != nil {
-		g.metrics(ctx, p, m, err)
-	} else {
-		g.count(members)
-	}
-}
-
-// trustOwnMember counts this host's member as healthy if it says so itself, and etcdctl cannot ask it because its
-// certificate lacks its address. That member still votes, and the run is about to repair it.
-func (g *gate) trustOwnMember(members []kube.EtcdMember, etcd kube.Manifest) {
-	server := kube.Find(kube.Inventory(g.layout, nil), catalog.EtcdServer)
-	for i, member := range members {
-		if member.Name == etcd.Args.Value("name") && len(g.layout.Lacks(server)) > 0 {
-			members[i].Healthy = true
-		}
-	}
-}
-
-// etcdUnit does the same for a systemd unit, which has no address for its health or metrics.
-func (g *gate) etcdUnit(ctx context.Context, p engine.Probe) error {
-	g.member = g.layout.Etcd.Unit
-	members, err := node.EtcdMembers(ctx, p, g.layout, g.member)
-	switch {
-	case refusal.IsFinal(err):
-		return err
-	case err != nil:
-		g.problem("cannot check etcd's members: %v", err)
-	default:
-		g.count(members)
-	}
-	return nil
-}
-
-// count judges the members that etcdctl has listed.
-func (g *gate) count(members []kube.EtcdMember) {
-	g.listed = members
-	var problems []string
-	problems, g.out.Healthy, g.out.Members = node.CheckMembers(members)
-	g.unhealthy(problems, g.out.Healthy, g.out.Members)
-}
-
-// metrics does the same without etcdctl; why is the reason.
-func (g *gate) metrics(ctx context.Context, p engine.Probe, m kube.Manifest, why error) {
-	unknown := func() { g.warn("cannot check etcd's members: %v", why) }
-	url := m.MetricsURL()
-	if url == "" {
-		unknown()
-		return
-	}
-	r, err := p.Get(ctx, url)
-	if err != nil || r.Status != 200 {
-		unknown()
-		return
-	}
-	q := kube.ParseQuorum(r.Body)
-	if q.Members == 0 { // before etcd 3.6
-		unknown()
-		return
-	}
-	g.out.Members, g.out.Healthy = q.Members, 1+q.Connected
-	switch {
-	case !q.HasLeader:
-		g.isDown = true  // The member's health may not have said so yet.
-		g.problems = nil // If it has, that is the same fact.
-		g.problem("etcd has no leader: too few of its %d members are running", q.Members)
-	case q.Connected < q.Members-1:
-		g.unhealthy([]string{display.Message("the etcd member on this host is connected to %d of the %d others; without it, etcd needs %d for a quorum", q.Connected, q.Members-1, q.Needed())},
-			g.out.Healthy, g.out.Members)
 	}
 }
 

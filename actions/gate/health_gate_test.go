@@ -7,8 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
+	"certbook/actions/restart"
+	"certbook/engine"
 	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
@@ -79,7 +82,14 @@ func TestHealthGate(t *testing.T) {
 		"metrics of etcd 3.5": {func(n *nodetest.FakeNode, _ time.Time) {
 			n.Etcdctl = nil
 			n.Respond(metrics, 200, peers(0, 2))
-		}, nil, []string{"cannot check etcd's members: etcdctl member list: exit status 1: Error: context deadline exceeded"}, Health{Servers: all.Servers}},
+		}, nil, nil, all},
+		"metrics of etcd 3.5, a member away, and no restart of etcd": {func(n *nodetest.FakeNode, _ time.Time) {
+			n.Etcdctl = nil
+			n.Respond(metrics, 200, peers(0, 1)+"etcd_network_active_peers{} 0\n")
+		}, nil, []string{"connected to 1 of the 2 others"}, Health{Members: 3, Healthy: 2, Servers: all.Servers}},
+		"etcdctl reaches only the others": {func(n *nodetest.FakeNode, _ time.Time) {
+			n.Etcdctl["health --cluster"] = strings.Replace(nodetest.MemberHealth, "true", "false", 1)
+		}, nil, []string{"the etcd member m1 ", "2 of 3 etcd members"}, all},
 		"the list is not one": {func(n *nodetest.FakeNode, _ time.Time) {
 			n.Etcdctl["member list"] = `{"members":[]}`
 		}, nil, []string{"cannot check etcd's members: etcdctl member list: 0 members, want 1 to 64"}, Health{Servers: all.Servers}},
@@ -157,6 +167,34 @@ func TestHealthGate(t *testing.T) {
 			require.Equal(t, c.out, res.Outputs)
 		})
 	}
+}
+
+// beforeRestart is a node on which a later step restarts etcd.
+type beforeRestart struct {
+	*nodetest.FakeNode
+	inrun.Outside
+	anyway string
+}
+
+func (b beforeRestart) RunView() inrun.View { return b }
+func (b beforeRestart) Variable(name string) any {
+	return map[string]any{"restart_anyway": b.anyway}[name]
+}
+
+func (beforeRestart) SureToFollow() []engine.Action {
+	return []engine.Action{&restart.RestartContainer{Components: kube.Components(), All: true}}
+}
+
+func TestHealthGateWithoutEtcdctlRefusesARestartOfEtcd(t *testing.T) {
+	n := beforeRestart{FakeNode: nodetest.Cluster(t, "crictl")}
+	n.Etcdctl = nil
+	n.Respond("http://127.0.0.1:2381/metrics", 200, "etcd_server_has_leader 1\netcd_network_active_peers{} 1\netcd_network_active_peers{} 0\n")
+	_, err := newGate().Check(t.Context(), n)
+	require.ErrorContains(t, err, "connected to 1 of the 2 others")
+
+	n.anyway = err.Error() // The variable may be any text with the ID.
+	_, err = newGate().Check(t.Context(), n)
+	require.NoError(t, err)
 }
 
 // TestHealthGateClocks accepts a lease that is renewed between two checks, whatever the

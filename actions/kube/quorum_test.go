@@ -38,6 +38,16 @@ etcd_server_is_leader 0
 	}
 }
 
+func TestAnyNumberOfConnectionsCounts(t *testing.T) {
+	metrics := ParseEtcdMetrics([]byte(`etcd_network_active_peers{Local="a",Remote="b"} 2
+etcd_network_active_peers{Local="a",Remote="c"} 0
+`))
+	require.Equal(t, []int{2, 1}, []int{metrics.Peers, metrics.Connected})
+	require.True(t, metrics.IsConnectedTo(EtcdMember{ID: "b"}))
+	require.False(t, metrics.IsConnectedTo(EtcdMember{ID: "c"}))
+	require.False(t, metrics.LacksLeader, "they do not say")
+}
+
 func TestMetricsURL(t *testing.T) {
 	require.Equal(t, "http://127.0.0.1:2381/metrics", manifest(t, Etcd).MetricsURL())
 	require.Empty(t, Manifest{Component: Etcd}.MetricsURL())

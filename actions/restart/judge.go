@@ -7,6 +7,7 @@ import (
 
 	"certbook/actions/internal/hostio/age"
 	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -37,6 +38,9 @@ func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Con
 	if older == "" {
 		why = ""
 		older = notReloaded(ctx, p, layout, m, newest.StartedAt)
+	}
+	if older == "" && !restarted && m.Component == kube.Etcd && quorum.MountIsRemoved(ctx, p, layout) {
+		older = display.Message("its container has a directory of certificates that was removed")
 	}
 	if older == "" && !restarted && !a.following {
 		older = a.expiring(ctx, p, layout, m)

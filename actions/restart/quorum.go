@@ -2,32 +2,23 @@ package restart
 
 import (
 	"context"
+	"slices"
 
 	"certbook/actions/internal/hostio/quorum"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/kube"
-	"certbook/actions/node"
 	"certbook/engine"
-	"certbook/schema/display"
 )
 
-// awaitSpare waits until etcd can run without this member, unless the missing members wait for its restart.
-func (a *RestartContainer) awaitSpare(ctx context.Context, h engine.Host, layout kube.Layout, m kube.Manifest) error {
-	quorum.AwaitTurn(ctx, h, layout)
-	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
-	defer cancel()
-	return node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
-		problem := quorumProblem(ctx, h, layout, m)
-		return problem == "" && ctx.Err() == nil, problem, nil // a timeout is no answer
-	})
+var _ quorum.Restarter = (*RestartContainer)(nil)
+
+// InsistsOnEtcd implements [quorum.Restarter].
+func (a *RestartContainer) InsistsOnEtcd() bool {
+	return (a.All || a.Force) && slices.Contains(a.Awaits(), kube.Etcd)
 }
 
-// quorumProblem says why this host's etcd member must not stop. It returns "" if it may, or
-// if that is unknown.
-func quorumProblem(ctx context.Context, h engine.Host, layout kube.Layout, m kube.Manifest) string {
-	q := quorum.SeenBy(ctx, h, layout, m)
-	if !q.MayStop() && !quorum.RestartAdmitsEnough(ctx, h, layout, q) {
-		return display.Message("this member is connected to %d of the %d others, and without it etcd needs %d for a quorum; start the missing members first",
-			q.Connected, q.Members-1, q.Needed())
-	}
-	return ""
+// awaitSpare waits until it is this member's turn, and etcd can run without it.
+func (a *RestartContainer) awaitSpare(ctx context.Context, h engine.Host, layout kube.Layout, m kube.Manifest) error {
+	quorum.AwaitTurn(ctx, h, layout)
+	return startinputs.AwaitSpare(ctx, h, layout, m, a.Wait.Std())
 }

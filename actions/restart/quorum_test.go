@@ -1,13 +1,19 @@
 package restart
 
 import (
+	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 
+	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
+	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
 )
@@ -27,15 +33,17 @@ func TestQuorumCountsVoters(t *testing.T) {
 	} {
 		n := nodetest.NewNode(t, "crictl")
 		metrics, members := "etcd_server_has_leader 1\netcd_network_known_peers{Local=\"1\",Remote=\"1\"} 1\n", `{"ID":1,"name":"m1"}`
+		health := `{"endpoint":"https://m1:2379","health":true}`
 		for i, kind := range c.others {
 			metrics += fmt.Sprintf("etcd_network_known_peers{Local=\"1\",Remote=\"%x\"} 1\n", 250+i)
 			if kind < 'a' {
 				metrics += fmt.Sprintf("etcd_network_active_peers{Local=\"1\",Remote=\"%x\"} 1\n", 250+i)
 			}
-			members += fmt.Sprintf(`,{"ID":%d,"isLearner":%t}`, 250+i, kind == 'l' || kind == 'L')
+			members += fmt.Sprintf(`,{"ID":%d,"name":"m%[1]d","clientURLs":["https://m%[1]d:2379"],"isLearner":%t}`, 250+i, kind == 'l' || kind == 'L')
+			health += fmt.Sprintf(`,{"endpoint":"https://m%d:2379","health":%t}`, 250+i, kind < 'a')
 		}
 		n.Respond("http://127.0.0.1:2381/metrics", 200, metrics)
-		n.Etcdctl = map[string]string{"member list": `{"members":[` + members + `]}`, "health --cluster": "[]"}
+		n.Etcdctl = map[string]string{"member list": `{"members":[` + members + `]}`, "health --cluster": "[" + health + "]"}
 		got := etcdProblem(t, n)
 		require.Contains(t, got, c.want, c.others)
 		require.Equal(t, c.want == "", got == "", "%s: %s", c.others, got)
@@ -63,5 +71,66 @@ func etcdProblem(t *testing.T, n *nodetest.FakeNode) string {
 	layout, err := node.Survey(t.Context(), n)
 	require.NoError(t, err)
 	m, _ := layout.Pods.Component(kube.Etcd)
-	return quorumProblem(t.Context(), n, layout, m)
+	return quorum.CanSpare(t.Context(), n, layout, m).Problem
+}
+
+// overruled is a node in a run that has a value for restart_anyway.
+type overruled struct {
+	*nodetest.FakeNode
+	inrun.Outside
+	id string
+}
+
+func (o overruled) RunView() inrun.View      { return o }
+func (o overruled) Variable(name string) any { return map[string]any{"restart_anyway": o.id}[name] }
+
+// withOneMemberDown returns a node whose etcd has new files, is older than 3.6, and has no etcdctl.
+func withOneMemberDown(t *testing.T, up int) *nodetest.FakeNode {
+	t.Helper()
+	n := nodetest.NewNode(t, "crictl")
+	n.RenewFiles("pki/etcd/server.crt")
+	peers := strings.Repeat("etcd_network_active_peers{} 1\n", up) + "etcd_network_active_peers{} 0\n"
+	n.Respond("http://127.0.0.1:2381/metrics", 200, "etcd_server_has_leader 1\n"+peers)
+	return n
+}
+
+func TestRestartAnywayOverrulesTheQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := withOneMemberDown(t, 1)
+		err := restart("auto").Apply(t.Context(), n)
+		require.ErrorContains(t, err, "connected to 1 of the 2 others")
+		require.ErrorContains(t, err, "--set 'restart_anyway=[etcd-")
+		require.Empty(t, n.Actions)
+
+		id := regexp.MustCompile(`etcd-[0-9a-f]{16}`).FindString(err.Error())
+		require.NoError(t, restart("auto").Apply(t.Context(), overruled{FakeNode: n, id: id}))
+		require.Equal(t, []string{"stop etcd-m1"}, n.Actions)
+
+		err = restart("auto").Apply(t.Context(), overruled{FakeNode: withOneMemberDown(t, 2), id: id})
+		require.ErrorContains(t, err, "restart_anyway lacks the ID of this refusal", "it is another situation")
+	})
+}
+
+func TestRollbackDoesNotRepeatARefusedRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, a := withOneMemberDown(t, 1), restart("auto")
+		require.Error(t, a.Apply(t.Context(), n))
+		n.RenewFiles("pki/etcd/server.crt")
+		a.Follow()
+		nodetest.RequireClean(t, a, n)
+	})
+}
+
+// The restored directory may be an old copy, whose files are no newer than the process.
+func TestMemberWithRemovedMountIsRestarted(t *testing.T) {
+	n := nodetest.NewNode(t, "crictl")
+	nodetest.RequireClean(t, restart("auto"), n)
+	listsMounts := func(c engine.Command) bool { return c.Purpose == "list the mounts of etcd" }
+	n.HandleFunc(listsMounts, func(context.Context, engine.Command) (engine.Output, error) {
+		return engine.Output{Stdout: []byte("912 903 254:0 /etc/kubernetes/pki/etcd//deleted /etc/kubernetes/pki/etcd rw\n")}, nil
+	})
+	res, err := restart("auto").Check(t.Context(), n)
+	require.NoError(t, err)
+	require.Len(t, res.Changes, 1)
+	require.Equal(t, kube.Etcd, res.Changes[0].Subject)
 }

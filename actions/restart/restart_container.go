@@ -40,7 +40,7 @@ type RestartContainer struct {
 	following       bool              // the files were reverted
 	restartedBefore map[string]string // what was restarted before that
 	drained         bool              // the API server was stopped before its etcd, and must still come up
-	noQuorum        bool              // Apply has given up, because etcd cannot get a quorum
+	noQuorum        bool              // Apply has given up, because etcd cannot get a quorum, or would lose it
 	notRunning      []string          // the components that had no process at the last Check
 	leftRunning     []string          // the holders of a lease that Apply has just found running, and has not restarted
 	onlyAwaited     []string          // the components that a try has stopped before it was cut off
@@ -100,12 +100,12 @@ The components are restarted one at a time, in the given order; each must be run
 and healthy before the next one is restarted. There are two exceptions.
 kube-controller-manager and kube-scheduler restart together, because neither has
 clients. An API server that must restart with its etcd member is stopped first, so
-clients never reach an API server without etcd. An etcd member is not stopped if the
-others would have no quorum, unless the missing members run, and wait for this one
-to load the CA of their certificates. If etcd's certificates have expired on so many
-other control-plane nodes that a quorum is impossible, the step fails at once and
-suggests the recover playbook. If the kubelet, the runtime or the component keeps
-exiting, it fails within 30 seconds and quotes the log.
+clients never reach an API server without etcd. An etcd member that is part of a quorum
+is only stopped if enough others are known to be up, or if the missing members run,
+and wait for this one to load its files; restart_anyway overrules that. If etcd's
+certificates have expired on so many other control-plane nodes that a quorum is
+impossible, the step fails at once and suggests the recover playbook. If the kubelet,
+the runtime or the component keeps exiting, it fails within 30 seconds and quotes the log.
 
 The run is refused if a running component would not start again, or if the API
 server has not loaded a changed encryption config; with force, the latter is only a
@@ -304,7 +304,7 @@ func (a *RestartContainer) others(ctx context.Context, p engine.Probe, layout ku
 // Apply implements engine.Applier.
 func (a *RestartContainer) Apply(ctx context.Context, h engine.Host) error {
 	err := a.restartAll(ctx, h)
-	a.noQuorum = quorum.IsLost(err)
+	a.noQuorum = quorum.IsLost(err) || startinputs.IsMemberNeeded(err)
 	if err != nil {
 		a.leftRunning = nil
 	}

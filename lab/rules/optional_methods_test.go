@@ -113,7 +113,8 @@ func interfacesIn(t *testing.T, file string) (names []string) {
 }
 
 func TestActionsAssertTheirOptionalMethods(t *testing.T) {
-	optional := []string{"actions/internal/hostio/quorum.Waiter"} // Other actions ask for this one, not the engine.
+	// Other actions ask for these, not the engine.
+	optional := []string{"actions/internal/hostio/quorum.Waiter", "actions/internal/hostio/quorum.Restarter"}
 	for _, name := range interfacesIn(t, privateFile) {
 		optional = append(optional, "internal/contract."+name)
 	}

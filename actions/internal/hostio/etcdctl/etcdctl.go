@@ -22,7 +22,9 @@ var plainWord = lazy.Regexp(`^[\w./:=,@%+\[\]-]+$`)
 // Line returns the command with which a person runs etcdctl on the host of a member.
 func Line(m kube.Manifest, words ...string) string {
 	isOnlyForCertbook := func(flag string) bool { return flag == "--write-out=json" || strings.Contains(flag, "-timeout=") }
-	argv := append(slices.DeleteFunc(m.EtcdctlArgv(m.ClientURL()), isOnlyForCertbook), words...)
+	connection := m.EtcdctlArgv(m.ClientURL())
+	request := m.EtcdctlArgv(m.ClientURL(), words...)[len(connection):]
+	argv := append(slices.DeleteFunc(connection, isOnlyForCertbook), request...)
 	if m.Unit == "" {
 		argv = append([]string{"kubectl", "--kubeconfig", kubeapi.AdminConf, "-n", "kube-system", "exec", "etcd-" + m.Args.Value("name"), "--"}, argv...)
 	}
@@ -48,10 +50,9 @@ func Removal(ctx context.Context, p engine.Probe, own kube.Manifest, members []k
 
 // isActivePeer reports whether the member own is connected to another one, whose client port a firewall may hide.
 func isActivePeer(ctx context.Context, p engine.Probe, own kube.Manifest, other kube.EtcdMember) bool {
-	metrics, _ := p.Get(ctx, own.MetricsURL()) // Without them, only the client port tells.
-	return slices.ContainsFunc(strings.Split(string(metrics.Body), "\n"), func(line string) bool {
-		return strings.HasPrefix(line, "etcd_network_active_peers{") && strings.HasSuffix(line, `Remote="`+other.ID+`"} 1`)
-	})
+	response, _ := p.Get(ctx, own.MetricsURL()) // Without the metrics, only the client port tells.
+	metrics := kube.ParseEtcdMetrics(response.Body)
+	return metrics.IsConnectedTo(other)
 }
 
 // acceptsConnections reports whether anything listens at a client URL, even with a certificate that has expired.

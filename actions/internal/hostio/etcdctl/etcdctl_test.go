@@ -32,6 +32,17 @@ func TestLineRunsEtcdctlWhereTheMemberHasIt(t *testing.T) {
 	assert.Regexp(t, `^env -i .* etcdctl --endpoints=https://127.0.0.1:2379 defrag$`, Line(unit, "defrag"))
 }
 
+// etcdctl refuses a flag whose variable is set, even to nothing.
+func TestFlagsThatThePodSetsAreLeftOut(t *testing.T) {
+	m, err := kube.ParseManifest("etcd.yaml", []byte(`{apiVersion: v1, kind: Pod, spec: {hostNetwork: true, containers: [{name: etcd,
+  command: [etcd, --name=m1, "--listen-client-urls=https://127.0.0.1:2379", --trusted-ca-file=/ca, --cert-file=/crt, --key-file=/key],
+  env: [{name: ETCDCTL_CACERT, value: /ca}, {name: ETCDCTL_ENDPOINTS}, {name: ETCDCTL_COMMAND_TIMEOUT, value: 1m}]}]}}`))
+	assert.NoError(t, err)
+	assert.Equal(t, inPod+"etcdctl --cert=/crt --key=/key defrag --cluster", Line(m, "defrag", "--cluster", "--command-timeout=5m"))
+	assert.Equal(t, []string{"etcdctl", "--dial-timeout=3s", "--write-out=json", "--cert=/crt", "--key=/key", "member", "list"},
+		m.EtcdctlArgv(m.ClientURL(), "member", "list"))
+}
+
 func TestOnlyAMemberWithoutASignOfLifeMayBeRemoved(t *testing.T) {
 	type change func(host *hosttest.Fake, members []kube.EtcdMember)
 	withMetrics := func(text string) change {
@@ -54,6 +65,7 @@ func TestOnlyAMemberWithoutASignOfLifeMayBeRemoved(t *testing.T) {
 		"etcd has no quorum":        {func(_ *hosttest.Fake, m []kube.EtcdMember) { m[1].Healthy = false }, false},
 		"it accepts connections":    {hasExpired, false},
 		"it is an active peer":      {withMetrics(`etcd_network_active_peers{Local="a",Remote="c"} 1`), false},
+		"it has two connections":    {withMetrics(`etcd_network_active_peers{Local="a",Remote="c"} 2`), false},
 		"it is no longer active":    {withMetrics(`etcd_network_active_peers{Local="a",Remote="c"} 0`), true},
 		"it is only a known peer":   {withMetrics(`etcd_network_known_peers{Local="a",Remote="c"} 1`), true},
 		"only another one is alive": {withMetrics(`etcd_network_active_peers{Local="a",Remote="b"} 1`), true},

@@ -1,15 +1,10 @@
 package quorum
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"net/url"
-	"slices"
 	"time"
 
 	"certbook/actions/internal/hostio/inrun"
-	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -74,39 +69,4 @@ func readQuorum(ctx context.Context, p engine.Probe, etcd kube.Manifest) (q kube
 	}
 	r, err := p.Get(ctx, etcd.MetricsURL())
 	return kube.ParseQuorum(r.Body), err == nil && r.Status == 200
-}
-
-// membersTimeout is how long a member may take to name the others.
-const membersTimeout = 5 * time.Second
-
-// Members returns all members of etcd. It asks the port for peers, because that answers even without a quorum. If it does
-// not, they are those of the manifest, which has only the members that existed when this one joined.
-func Members(ctx context.Context, p engine.Probe, etcd kube.Manifest) []kube.Member {
-	address := peerAddress(etcd)
-	if address == "" || kubeapi.Simulated(p) {
-		return etcd.EtcdMembers()
-	}
-	ctx, cancel := context.WithTimeout(ctx, membersTimeout)
-	defer cancel()
-	peer := kubeapi.Client{Host: p, Kubeconfig: "/dev/null", Server: (&url.URL{Scheme: "https", Host: address}).String()}
-	list := peer.Command(
-		"--certificate-authority="+fileOfFlag(etcd, "peer-trusted-ca-file"),
-		"--client-certificate="+fileOfFlag(etcd, "peer-cert-file"),
-		"--client-key="+fileOfFlag(etcd, "peer-key-file"),
-		"get", "--raw", "/members")
-	list.Env = append(list.Env, "DISABLE_HTTP2=1") // That port offers HTTP/2, but does not speak it.
-	out, err := p.Query(ctx, list)
-	var listed []struct {
-		Name     string
-		PeerURLs []string
-	}
-	if err != nil || json.Unmarshal(out.Stdout, &listed) != nil {
-		return etcd.EtcdMembers()
-	}
-	var members []kube.Member
-	for _, m := range listed {
-		members = append(members, kube.Member{Name: m.Name, PeerURL: cmp.Or(m.PeerURLs...)})
-	}
-	slices.SortFunc(members, func(a, b kube.Member) int { return cmp.Compare(a.Name, b.Name) })
-	return members
 }

@@ -1,6 +1,6 @@
-// Package quorum finds out from the masters' files whether etcd can get a quorum. Actions use it to fail at
-// once, where they would otherwise wait in vain for members whose certificates have expired. It also
-// finds the members that wait for the restart of another one.
+// Package quorum decides whether etcd can spare a member; see [CanSpare]. It also finds out from the masters' files
+// whether etcd can get a quorum. Actions use that to fail at once, where they would otherwise wait in vain for members
+// whose certificates have expired.
 package quorum
 
 import (

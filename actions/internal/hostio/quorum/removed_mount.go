@@ -55,7 +55,7 @@ func AwaitTurn(ctx context.Context, p engine.Probe, layout kube.Layout) {
 		return
 	}
 	own, _ := layout.Pods.Component(kube.Etcd)
-	for name, other := range inrun.Of(p).OtherHosts(ctx, mayBeMaster) {
+	for name, other := range inrun.Of(p).OtherHosts(ctx, mayRunEtcd(p)) {
 		otherLayout, err := node.Survey(ctx, other)
 		theirs, _ := otherLayout.Pods.Component(kube.Etcd)
 		address := peerAddress(theirs)
@@ -75,21 +75,28 @@ func awaitHandshake(ctx context.Context, name string, p engine.Probe, address st
 	})
 }
 
-// admittedAfterRestart counts the other members that run, and so can connect to one whose mount was removed once it
-// has restarted. A member with the same fault counts too, if the play has reached its host and so restarts it.
-func admittedAfterRestart(ctx context.Context, p engine.Probe, cas []*x509.Certificate) (count int) {
+// admittedAfterRestart counts the other members on which etcd can rely once a member has restarted that accepts no
+// connection. Those that run can connect to it then. One whose mount was removed counts if the play has reached its
+// host and so restarts it, or as long as it keeps its connections. connected is how many this member has.
+func admittedAfterRestart(ctx context.Context, p engine.Probe, cas []*x509.Certificate, connected int) int {
 	run := inrun.Of(p)
-	for name, other := range run.OtherHosts(ctx, mayBeMaster) {
+	admitted, restartedLater := 0, 0
+	for name, other := range run.OtherHosts(ctx, mayRunEtcd(p)) {
 		layout, err := node.Survey(ctx, other)
 		if err != nil {
 			continue
 		}
-		restartsToo := slices.Contains(run.StartedHosts(), name) && MountIsRemoved(ctx, other, layout)
-		if restartsToo || kube.Leads(peerChain(ctx, other), cas) {
-			count++
+		isRemoved := MountIsRemoved(ctx, other, layout)
+		switch {
+		case isRemoved && slices.Contains(run.StartedHosts(), name):
+			admitted++
+		case isRemoved:
+			restartedLater++
+		case kube.Leads(peerChain(ctx, other), cas):
+			admitted++
 		}
 	}
-	return count
+	return max(admitted, min(admitted+restartedLater, connected))
 }
 
 // removedMounts returns the mount points in a mountinfo file whose source Linux marks as removed.

@@ -73,8 +73,21 @@ func TestRestartAdmitsEnoughWithRemovedMount(t *testing.T) {
 		"m1 fails for an unknown cause": {intact, running, running, false},
 	} {
 		m1 := runningMember{Host: want.m1, others: map[string]engine.Probe{"m2": want.m2, "m3": want.m3}, started: []string{"m1", "m3"}}
-		got := RestartAdmitsEnough(t.Context(), m1, layout, kube.Quorum{Members: 3, Connected: 1, HasLeader: true})
+		got := restartAdmitsEnough(t.Context(), m1, layout, kube.Quorum{Members: 3, Connected: 1, HasLeader: true})
 		require.Equal(t, want.admits, got, name)
+	}
+}
+
+// The mount of m2 was removed too, and the play comes to it later.
+func TestLaterMemberWithRemovedMountCountsWhileItIsConnected(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t)
+	removed, layout := masterWithProcess(t, c, "127.0.0.1", "etcd", removedMount)
+	intact, _ := masterWithProcess(t, c, "127.0.0.2", "etcd", intactMount)
+	for m3, admits := range map[*x509.Certificate]bool{c.Leaf(c.Etcd, "peer").Cert: true, nil: false} {
+		others := map[string]engine.Probe{"m2": runningMember{Host: removed}, "m3": runningMember{Host: intact, shows: m3}}
+		m1 := runningMember{Host: removed, others: others}
+		require.Equal(t, admits, restartAdmitsEnough(t.Context(), m1, layout, kube.Quorum{Members: 3, Connected: 2, HasLeader: true}))
 	}
 }
 
@@ -90,6 +103,8 @@ func (m oldMember) Get(context.Context, string) (engine.Response, error) {
 }
 
 func (m oldMember) RunView() inrun.View { return m }
+
+func (m oldMember) Entry() (string, []string) { return "m1", []string{"masters"} }
 
 func (m oldMember) OtherHosts(_ context.Context, wanted func([]string, bool) bool) map[string]engine.Probe {
 	wanted([]string{"workers"}, true)
@@ -120,12 +135,12 @@ func TestOldMemberWithRemovedMountKeepsTheQuorum(t *testing.T) {
 		"it is the only member":                     {removedMount, "", 0, true},
 		"a local run sees both others":              {removedMount, up + up, 0, true},
 		"a local run sees one that is down":         {removedMount, up + down, 0, false},
-		"etcdctl fails for a different cause":       {intactMount, up + down, 2, true},
+		"etcdctl fails for a different cause":       {intactMount, up + down, 2, false},
 	} {
 		h, layout := masterWithProcess(t, c, "127.0.0.1", "etcd", want.mountinfo)
 		etcd, _ := layout.Pods.Component(kube.Etcd)
-		q := SeenBy(t.Context(), oldMember{h, want.peers, want.otherMasters}, layout, etcd)
-		require.Equal(t, want.mayStop, q.MayStop(), name)
+		v := CanSpare(t.Context(), oldMember{h, want.peers, want.otherMasters}, layout, etcd)
+		require.Equal(t, want.mayStop, v.Problem == "", name)
 	}
 }
 

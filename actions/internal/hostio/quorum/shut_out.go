@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/etcdhealth"
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -17,15 +18,19 @@ import (
 // etcd reads its CAs only at startup. So a member that was restored from before a rotation goes on refusing the
 // members with certificates of the new CA, even after its files were repaired. They can only come back when it restarts.
 
-// RestartAdmitsEnough reports whether this host's etcd may restart although it is connected to too few members. It may
-// if enough other members run, and it refuses them only because it has not loaded their CA yet, or because its
-// container no longer sees its certificates.
+// restartAdmitsEnough reports whether this host's etcd may restart although too few other members are up. It may if
+// enough of them run, and it refuses them only because it has not loaded their CA yet, or because its container no
+// longer sees its certificates.
 // q is what the member says of its connections. The answer is false if that cannot be found out.
-func RestartAdmitsEnough(ctx context.Context, h engine.Host, layout kube.Layout, q kube.Quorum) bool {
+func restartAdmitsEnough(ctx context.Context, p engine.Probe, layout kube.Layout, q kube.Quorum) bool {
 	etcd, _ := layout.Pods.Component(kube.Etcd)
 	inFile, _ := layout.Chain(fileOfFlag(etcd, "peer-trusted-ca-file")) // A file that cannot be read admits nobody.
-	if MountIsRemoved(ctx, h, layout) {
-		return admittedAfterRestart(ctx, h, inFile) >= q.Needed()
+	if MountIsRemoved(ctx, p, layout) || rejectsItself(ctx, p, etcd) {
+		return admittedAfterRestart(ctx, p, inFile, q.Connected) >= q.Needed()
+	}
+	h, canDial := p.(engine.Host)
+	if !canDial { // Only the step that restarts the member can ask for its CAs.
+		return false
 	}
 	loaded := loadedCAs(ctx, h, peerAddress(etcd))
 	isLoaded := func(ca *x509.Certificate) bool { return slices.Contains(loaded, string(ca.RawSubject)) }
@@ -34,7 +39,7 @@ func RestartAdmitsEnough(ctx context.Context, h engine.Host, layout kube.Layout,
 		return false
 	}
 	running, shutOut := 0, 0
-	for _, other := range inrun.Of(h).OtherHosts(ctx, mayBeMaster) {
+	for _, other := range inrun.Of(h).OtherHosts(ctx, mayRunEtcd(p)) {
 		chain := peerChain(ctx, other)
 		if kube.Leads(chain, inFile) {
 			running++
@@ -45,6 +50,16 @@ func RestartAdmitsEnough(ctx context.Context, h engine.Host, layout kube.Layout,
 	}
 	// A member may count as both connected and shut out, because connections outlast a change of certificates.
 	return min(q.Connected+shutOut, running) >= q.Needed()
+}
+
+// rejectsItself reports whether a member rejects its own peer certificate, although that is valid by the files. It does
+// if the CA that it has loaded has expired, and was extended since.
+func rejectsItself(ctx context.Context, p engine.Probe, etcd kube.Manifest) bool {
+	if peerAddress(etcd) == "" {
+		return false
+	}
+	pair := kube.EtcdPair{Cert: fileOfFlag(etcd, "peer-cert-file"), Key: fileOfFlag(etcd, "peer-key-file")}
+	return etcdhealth.Rejects(ctx, p, "https://"+peerAddress(etcd), fileOfFlag(etcd, "peer-trusted-ca-file"), pair)
 }
 
 const handshakeTimeout = 10 * time.Second

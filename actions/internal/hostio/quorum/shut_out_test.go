@@ -86,7 +86,40 @@ func TestRestartAdmitsEnough(t *testing.T) {
 		others := map[string]engine.Probe{"m2": runningMember{Host: peer, shows: want.m2}, "m3": runningMember{Host: peer, shows: want.m3}}
 		layout, err := node.Survey(t.Context(), m1)
 		require.NoError(t, err)
-		got := RestartAdmitsEnough(t.Context(), runningMember{Host: m1, others: others}, layout, kube.Quorum{Members: 3, Connected: 1, HasLeader: true})
+		got := restartAdmitsEnough(t.Context(), runningMember{Host: m1, others: others}, layout, kube.Quorum{Members: 3, Connected: 1, HasLeader: true})
 		require.Equal(t, want.admits, got, name)
 	}
+}
+
+// The etcd of m1 has loaded a CA that has since expired, and was extended on disk. m2 has restarted already.
+func TestMemberThatRejectsItselfMayRestart(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t)
+	peer := c.Leaf(c.Etcd, "peer")
+	for url, admits := range map[string]bool{servePeersAs(t, peer, c.NewCA("expired")): true, servePeersAs(t, peer, c.Etcd): false} {
+		m1 := c.Master("m1")
+		m1.PutPair(clustertest.PKI+"etcd/peer", peer)
+		m1.Put("/etc/kubernetes/manifests/etcd.yaml", clustertest.Manifest(kube.Etcd, "--listen-peer-urls="+url,
+			"--peer-cert-file="+clustertest.PKI+"etcd/peer.crt", "--peer-key-file="+clustertest.PKI+"etcd/peer.key",
+			"--peer-trusted-ca-file="+clustertest.PKI+"etcd/ca.crt"))
+		layout, err := node.Survey(t.Context(), m1)
+		require.NoError(t, err)
+		running := runningMember{Host: m1, shows: peer.Cert}
+		own := runningMember{Host: m1, shows: peer.Cert, others: map[string]engine.Probe{"m2": running, "m3": running}}
+		require.Equal(t, admits, restartAdmitsEnough(t.Context(), own, layout, kube.Quorum{Members: 3, Connected: 1, HasLeader: true}))
+	}
+}
+
+// servePeersAs starts a server that shows a certificate and accepts the clients of one CA. It returns its URL.
+func servePeersAs(t *testing.T, shown, ca nodetest.Pair) string {
+	t.Helper()
+	pair, err := tls.X509KeyPair(shown.CertPEM(), shown.KeyPEM(t))
+	require.NoError(t, err)
+	server := httptest.NewUnstartedServer(nil)
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: x509.NewCertPool()}
+	server.TLS.ClientCAs.AddCert(ca.Cert)
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return server.URL
 }

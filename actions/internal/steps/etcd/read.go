@@ -5,6 +5,7 @@ import (
 	"path"
 	"time"
 
+	"certbook/actions/internal/hostio/etcdhealth"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
@@ -84,7 +85,7 @@ func (a *readEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Result
 		if unit.Active == "inactive" {
 			return res, display.Errorf("etcd.service is stopped; start it ('systemctl start --no-block etcd'), or exclude this host: --limit '!HOST'")
 		}
-		if _, err = ask(ctx, p, m.ClientURL(), s.dir.CA(), s.layout.EtcdPairs()[0]); err != nil {
+		if _, err = etcdhealth.Ask(ctx, p, m.ClientURL(), s.dir.CA(), s.layout.EtcdPairs()[0]); err != nil {
 			_, err = node.EtcdMembers(ctx, p, s.layout, m) // a restart without a gate follows, so a second client must agree
 		}
 		out.Serves = err == nil

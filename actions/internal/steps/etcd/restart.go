@@ -23,6 +23,9 @@ type restartEtcd struct {
 	restarted   []string // the names of the units
 	onlyAwaited []string // those that a try has restarted before it was cut off
 
+	wasRefused         bool // etcd could not spare a member.
+	hasNothingToRepeat bool // A rollback has restored the files that the units have read.
+
 	refusals startinputs.Refusals // A repair leaves these units running.
 }
 
@@ -37,9 +40,9 @@ func RestartSpec() engine.Spec {
 		Summary:      "restart the units of a Kubespray or KubeKey etcd that are older than their CA",
 		Doc: `Applies to etcd.service, and other running etcd units with the same ca.pem, such as
 etcd-events.service. A healthy member is only stopped if the others keep their
-quorum, according to the host's etcdctl. Afterwards it must be healthy and serve the
-certificates on disk. A host without such a unit is skipped. Run it on one host at a
-time, unless etcd is down.`,
+quorum, according to the etcdctl of this or another member; restart_anyway overrules
+that. Afterwards it must be healthy and serve the certificates on disk. A host without
+such a unit is skipped. Run it on one host at a time, unless etcd is down.`,
 		Example: `- id: restart_etcd
   action: restart-etcd`,
 	}
@@ -52,7 +55,10 @@ var (
 )
 
 // Follow implements engine.Follower.
-func (a *restartEtcd) Follow() { a.restarted = nil }
+func (a *restartEtcd) Follow() {
+	a.hasNothingToRepeat = a.wasRefused && len(a.restarted) == 0
+	a.restarted = nil
+}
 
 // whyRestart says in which state a unit is that must be restarted. It returns "" for any other.
 func (u unit) whyRestart(ctx context.Context, p engine.Probe, layout kube.Layout) string {
@@ -91,6 +97,9 @@ func (a *restartEtcd) CheckStart(
 
 // Check implements engine.Action.
 func (a *restartEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	if a.hasNothingToRepeat {
+		return res, nil
+	}
 	layout, err := node.Survey(ctx, p)
 	if err != nil {
 		return res, err
@@ -161,7 +170,8 @@ func (a *restartEtcd) Apply(ctx context.Context, h engine.Host) error {
 
 // restart restarts one unit as soon as its cluster can do without it, and waits until it works.
 func (a *restartEtcd) restart(ctx context.Context, h engine.Host, layout kube.Layout, u unit, now time.Time) error {
-	if err := a.await(ctx, func(ctx context.Context) string { return u.whyItMustRun(ctx, h, layout) }); err != nil {
+	if err := startinputs.AwaitSpare(ctx, h, layout, u.Manifest, a.Wait.Std()); err != nil {
+		a.wasRefused = true
 		return err
 	}
 	if err := node.RestartUnit(ctx, h, u.Unit, false); err != nil {
@@ -188,21 +198,4 @@ func (a *restartEtcd) await(ctx context.Context, find func(context.Context) (pro
 		problem := find(ctx)
 		return problem == "" && ctx.Err() == nil, problem, nil // A timeout is no answer.
 	})
-}
-
-// whyItMustRun says why the member's cluster cannot do without it now. It returns "" if the member may stop.
-func (u unit) whyItMustRun(ctx context.Context, p engine.Probe, layout kube.Layout) string {
-	members, err := node.EtcdMembers(ctx, p, layout, u.Manifest)
-	quorum := kube.QuorumOf(members, u.Args.Value("name"))
-	if err == nil && quorum.MayStop() {
-		return ""
-	}
-	if _, problem := u.health(ctx, p, layout); problem != "" {
-		return "" // The member is down already, or has no quorum to lose.
-	}
-	if err != nil {
-		return display.Message("cannot check etcd's members: %v", err)
-	}
-	return display.Message("this member is connected to %d of the %d others, and without it etcd needs %d for a quorum; start the missing members first",
-		quorum.Connected, quorum.Members-1, quorum.Needed())
 }

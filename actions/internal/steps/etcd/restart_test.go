@@ -118,8 +118,13 @@ func TestAMemberThatIsNeededIsNotStopped(t *testing.T) {
 	} {
 		m := newFakeMember(t)
 		m.healthOfMembers = health
-		require.ErrorContains(t, impatientRestart().Apply(t.Context(), m), want)
+		a := impatientRestart()
+		err := a.Apply(t.Context(), m)
+		require.ErrorContains(t, err, want)
+		require.ErrorContains(t, err, "restart_anyway=[etcd-")
 		require.Empty(t, m.restarted())
+		a.Follow()
+		nodetest.RequireClean(t, a, m) // A rollback has no restart to repeat.
 	}
 }
 

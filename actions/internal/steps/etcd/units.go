@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/age"
+	"certbook/actions/internal/hostio/etcdhealth"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -54,7 +55,7 @@ func (u unit) newerCA(ctx context.Context, p engine.Probe, layout kube.Layout) s
 // health returns the proof that the member accepts its own pair and has a quorum, or the problem.
 func (u unit) health(ctx context.Context, p engine.Probe, layout kube.Layout) (proof, problem string) {
 	pair := kube.EtcdPair{Cert: u.Args.Value("cert-file"), Key: u.Args.Value("key-file")}
-	proof, err := healthy(ctx, p, layout.EtcdDir().CA(), pair, u.HTTPURL())
+	proof, err := etcdhealth.Prove(ctx, p, layout.EtcdDir().CA(), pair, u.HTTPURL())
 	if err != nil {
 		return "", err.Error()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"certbook/actions/internal/hostio/etcdhealth"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -73,7 +74,7 @@ func (a *verifyEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 		}
 	}
 	if api := layout.Etcd; api.CertFile != "" && len(res.Changes) == 0 {
-		note(acceptsAPIServer(ctx, p, api.CAFile, kube.EtcdPair{Cert: api.CertFile, Key: api.KeyFile}, api.Endpoints))
+		note(etcdhealth.AcceptsAPIServer(ctx, p, api.CAFile, kube.EtcdPair{Cert: api.CertFile, Key: api.KeyFile}, api.Endpoints))
 	}
 	return res, ctx.Err()
 }

@@ -1,4 +1,6 @@
-package etcd
+// Package etcdhealth asks a member of etcd over a new connection with a certificate and its key. The key stays on the
+// host, where only members have etcdctl, so openssl makes the connection.
+package etcdhealth
 
 import (
 	"bytes"
@@ -14,18 +16,15 @@ import (
 	"certbook/engine"
 )
 
-// This file asks a member over a new connection with a certificate and its key. The key stays on the host, where only
-// members have etcdctl, so openssl makes the connection.
-
 // askTimeout is longer than a member waits for its quorum.
 const askTimeout = 20 * time.Second
 
 // errNoAnswer means that a connection has ended without an answer in HTTP.
 var errNoAnswer = errors.New("no answer")
 
-// healthy returns the proof that a member accepts a pair and has a quorum.
-func healthy(ctx context.Context, p engine.Probe, ca string, pair kube.EtcdPair, url string) (proof string, err error) {
-	body, err := ask(ctx, p, url, ca, pair)
+// Prove returns the proof that a member accepts a pair and has a quorum.
+func Prove(ctx context.Context, p engine.Probe, ca string, pair kube.EtcdPair, url string) (proof string, err error) {
+	body, err := Ask(ctx, p, url, ca, pair)
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("%s, asked with %s: %w", url, pair.Cert, err)
@@ -37,11 +36,11 @@ func healthy(ctx context.Context, p engine.Probe, ca string, pair kube.EtcdPair,
 	return "accepts " + pair.Cert + " at " + url + ", and has a quorum", nil
 }
 
-// acceptsAPIServer returns the proof that one of the endpoints accepts the pair of kube-apiserver, or the problem of
+// AcceptsAPIServer returns the proof that one of the endpoints accepts the pair of kube-apiserver, or the problem of
 // the first. An endpoint that speaks only gRPC is not asked for its quorum, which each member proves on its own host.
-func acceptsAPIServer(ctx context.Context, p engine.Probe, ca string, pair kube.EtcdPair, endpoints []string) (proof, problem string) {
+func AcceptsAPIServer(ctx context.Context, p engine.Probe, ca string, pair kube.EtcdPair, endpoints []string) (proof, problem string) {
 	for _, url := range endpoints {
-		proof, err := healthy(ctx, p, ca, pair, url)
+		proof, err := Prove(ctx, p, ca, pair, url)
 		if err == nil {
 			return proof, ""
 		}
@@ -53,8 +52,8 @@ func acceptsAPIServer(ctx context.Context, p engine.Probe, ca string, pair kube.
 	return "", cmp.Or(problem, "no URL of etcd is known")
 }
 
-// ask returns what a member answers to /health.
-func ask(ctx context.Context, p engine.Probe, url, ca string, pair kube.EtcdPair) ([]byte, error) {
+// Ask returns what a member answers to /health.
+func Ask(ctx context.Context, p engine.Probe, url, ca string, pair kube.EtcdPair) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	if strings.HasPrefix(url, "http://") {
@@ -72,6 +71,14 @@ func ask(ctx context.Context, p engine.Probe, url, ca string, pair kube.EtcdPair
 		return nil, err
 	}
 	return nil, fmt.Errorf("%w: %s", errNoAnswer, node.FirstWords(out.Stderr))
+}
+
+// Rejects reports whether a server that the CA vouches for ends the handshake with an alert, if a client has this pair.
+func Rejects(ctx context.Context, p engine.Probe, url, ca string, pair kube.EtcdPair) bool {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	out, _ := p.Query(ctx, openssl(p, url, ca, pair, "GET /version HTTP/1.0\r\n\r\n")) // Only its output tells why it fails.
+	return bytes.Contains(out.Stderr, []byte("SSL alert number"))
 }
 
 // acceptsGRPC reports whether a server begins to speak HTTP/2 to a client with this pair. Its first frame is then
