@@ -146,6 +146,10 @@ func (a *InstallCerts) onlySigned(ctx context.Context, p engine.Probe, targets [
 		return nil, err
 	}
 	requests, _ := res.Outputs.(Requests)
+	now, err := p.Now(ctx)
+	if err != nil {
+		return nil, err
+	}
 	exchange := controller.Exchange(a.From)
 	a.findings = nil
 	for _, t := range targets {
@@ -154,8 +158,9 @@ func (a *InstallCerts) onlySigned(ctx context.Context, p engine.Probe, targets [
 			continue
 		}
 		a.findings = append(a.findings, engine.Finding{
-			What: display.Message("%s %s, and must be signed elsewhere", t.Name, t.Expiry()),
-			Cure: display.Message("sign %s, save the certificate as %s, and run again", exchange.File(t.Name, ".csr"), exchange.File(t.Name, ".crt")),
+			What:   display.Message("%s %s, and must be signed elsewhere", t.Name, t.Expiry()),
+			Cure:   display.Message("sign %s, save the certificate as %s, and run again", exchange.File(t.Name, ".csr"), exchange.File(t.Name, ".crt")),
+			Urgent: t.IsInLastDays(now),
 		})
 	}
 	return ready, nil

@@ -46,6 +46,15 @@ func (f Found) State(now time.Time, before time.Duration) State {
 	return OK
 }
 
+// LastDays is how long before an expiry a renewal becomes urgent.
+const LastDays = 10 * 24 * time.Hour
+
+// IsInLastDays reports whether the certificate expires within [LastDays], or has expired.
+func (f Found) IsInLastDays(now time.Time) bool {
+	state := f.State(now, LastDays)
+	return state == Due || state == Expired
+}
+
 // DueThreshold returns the time left at which the certificate becomes due. That is usually before.
 //
 // A certificate that another program renews is only due once that program has evidently failed, which is at a tenth of the

@@ -52,6 +52,8 @@ type work struct {
 	NeedsRenewal bool     `expr:"needs_renewal" doc:"whether renew-certs has something to renew, or to refuse" json:"needs_renewal"`
 	External     []string `expr:"external" doc:"certificates that are due and must be signed elsewhere" json:"external"`
 	CannotWait   bool     `expr:"cannot_wait" doc:"whether a locally renewable certificate is damaged or expires before the external ones, none of which has stopped a component" json:"cannot_wait"`
+	Stopped      []string `expr:"stopped" doc:"those of external that have expired, and that a component needs" json:"stopped,omitempty"`
+	LastDays     bool     `expr:"last_days" doc:"whether a certificate that the cluster will sign itself has less than ten days left" json:"last_days,omitempty"`
 	Damaged      bool     `expr:"damaged" doc:"whether a component needs a certificate that is missing, damaged or not accepted" json:"damaged"`
 	MayStopEtcd  bool     `expr:"may_stop_etcd" doc:"on a host of an external etcd: whether a later step that is no part of a renewal may change the host" json:"may_stop_etcd,omitempty"`
 
@@ -108,6 +110,9 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 	// The kubelet and the site's own certificates are left alone if the user names certificates, and on a host of etcd.
 	renewsAll := kube.Among(a.Names, "all") && !layout.EtcdOnly
 	out.NeedsBackup = out.NeedsBackup || a.wouldGenerate(ctx, p, out, renewsAll)
+	if !out.LastDays && a.kubeletIsInLastDays(now) {
+		out.LastDays = a.wouldGenerate(ctx, p, out, renewsAll)
+	}
 	out.WillChange = out.NeedsRenewal || out.NeedsBackup || a.wouldRestart(ctx, p, layout, out, renewsAll)
 	if !out.WillChange && renewsAll {
 		look := othercerts.Look{Now: now, Before: a.Before.Std()}
@@ -146,6 +151,14 @@ func (a *findWork) wouldGenerate(ctx context.Context, p engine.Probe, soFar work
 		steps = append(steps, &GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true, Signer: a.Signer, operator: a.operator})
 	}
 	return !complete || wouldChange(ctx, p, steps)
+}
+
+// kubeletIsInLastDays reports whether the kubelet's client certificate is about to expire, and needs no external CA.
+func (a *findWork) kubeletIsInLastDays(now time.Time) bool {
+	return slices.ContainsFunc(a.found, func(f kube.Found) bool {
+		isOfKubelet := f.Name == catalog.KubeletConf || f.Name == catalog.KubeletClient
+		return isOfKubelet && !f.External && f.IsInLastDays(now)
+	})
 }
 
 func (a *findWork) mayRestart() bool { return a.Restart != "none" }
@@ -215,8 +228,14 @@ func (a *findWork) findCertificates(ctx context.Context, p engine.Probe, layout 
 	for _, f := range external {
 		out.External = append(out.External, f.Name)
 		out.NeedsBackup = true
+		if hasStoppedComponent(f, now) {
+			out.Stopped = append(out.Stopped, f.Name)
+		}
 	}
 	for _, t := range targets {
+		if t.IsInLastDays(now) {
+			out.LastDays = true
+		}
 		if t.Leaf() != nil {
 			out.NeedsBackup = true
 		}
@@ -296,9 +315,14 @@ func (t *target) cannotWaitFor(others []kube.Found, now time.Time) bool {
 	stillWorks := t.damage == "" && !now.After(ownEnd)
 	isAsUrgent := func(other kube.Found) bool {
 		_, end := other.Validity()
-		hasStoppedComponent := other.Vital && now.After(end)
 		endsNoLater := end.Sub(ownEnd) < day // Certificates that were issued together end on the same day.
-		return hasStoppedComponent || stillWorks && endsNoLater
+		return hasStoppedComponent(other, now) || stillWorks && endsNoLater
 	}
 	return !slices.ContainsFunc(others, isAsUrgent)
+}
+
+// hasStoppedComponent reports whether a certificate has expired, and a component needs it.
+func hasStoppedComponent(f kube.Found, now time.Time) bool {
+	_, end := f.Validity()
+	return f.Vital && now.After(end)
 }

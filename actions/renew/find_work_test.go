@@ -21,7 +21,7 @@ func TestFindWork(t *testing.T) {
 		f, _ := n.File("/etc/kubernetes/scheduler.conf")
 		n.Put("/etc/kubernetes/scheduler.conf", f.Data)
 	}
-	renewal := work{WillChange: true, NeedsBackup: true, NeedsRenewal: true}
+	renewal := work{WillChange: true, NeedsBackup: true, NeedsRenewal: true, LastDays: true}
 	for name, c := range map[string]struct {
 		ask    findWork
 		change change
@@ -34,7 +34,7 @@ func TestFindWork(t *testing.T) {
 		"only a restart":                  {change: touch, want: work{WillChange: true}},
 		"but no restarts":                 {ask: findWork{Restart: "none"}, change: touch},
 		"the kubelet":                     {change: damage("/etc/kubernetes/kubelet.conf"), want: work{WillChange: true, NeedsBackup: true}},
-		"a lost key":                      {change: remove(apiserver + ".key"), want: work{WillChange: true, NeedsBackup: true, NeedsRenewal: true, Damaged: true}},
+		"a lost key":                      {change: remove(apiserver + ".key"), want: work{WillChange: true, NeedsBackup: true, NeedsRenewal: true, LastDays: true, Damaged: true}},
 		"a lost file":                     {ask: findWork{Missing: "generate"}, change: remove(apiserver + ".crt"), want: work{WillChange: true, NeedsRenewal: true, Damaged: true}},
 		"one that is refused":             {ask: findWork{Missing: "fail"}, change: remove(apiserver + ".crt"), want: work{WillChange: true, NeedsRenewal: true}},
 		"one that no component needs":     {ask: findWork{Missing: "generate"}, change: remove(admin), want: work{WillChange: true, NeedsRenewal: true}},
@@ -79,6 +79,19 @@ func TestWhatCannotWaitForAnExternalCA(t *testing.T) {
 		"the other one has stopped nothing":  {target{Found: endingIn(-9, adminRole)}, endingIn(-1, serverRole), true},
 	} {
 		require.Equal(t, c.cannotWait, c.own.cannotWaitFor([]kube.Found{c.external}, noon), name)
+	}
+}
+
+func TestLastDaysOfWhatTheClusterSigns(t *testing.T) {
+	for days, want := range map[int]bool{-1: true, 9: true, 11: false} {
+		m := newFakeMaster(t)
+		m.putPair(apiserver, m.issue("kube-apiserver", days))
+		require.Equal(t, want, m.check(&findWork{Before: month}).Outputs.(work).LastDays, "%d days left", days)
+
+		m.loseKeyOfCA()
+		out := m.check(&findWork{Before: month}).Outputs.(work)
+		require.False(t, out.LastDays, "%d days left, with an external CA", days)
+		require.Equal(t, days < 0, len(out.Stopped) > 0, "%d days left", days)
 	}
 }
 

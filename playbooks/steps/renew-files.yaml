@@ -30,7 +30,7 @@ steps:
     with:
       from: ${vars.exchange}/${host.name}
       names: "${'all' in vars.names ? ['all'] : steps.this_master.external}"
-      partly: ${steps.all_masters.cannot_wait}
+      partly: ${steps.signed.skipped}
       before: ${vars.renew_before}
       missing: ${vars.missing}
 

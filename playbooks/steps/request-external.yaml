@@ -12,10 +12,16 @@ steps:
       missing: ${vars.missing}
 
   # If other certificates end sooner, the run renews those first, and reports
-  # what is not signed yet.
+  # what is not signed yet. It does the same in their last ten days, unless a
+  # component needs an expired certificate that is not signed yet. Only a site
+  # with other_certificates has the step others_requests.
   - id: signed
     action: assert
-    when: not steps.all_masters.cannot_wait
+    when: >-
+      let included = filter(values(hosts), not .excluded);
+      let last_days = any(included, (.steps?.this_master?.last_days ?? false) || (get(.steps, "others_requests")?.last_days ?? false));
+      let is_down = any(included, let stopped = .steps?.this_master?.stopped ?? []; any(.steps?.requests?.unsigned ?? [], # in stopped));
+      not steps.all_masters.cannot_wait && (is_down || not last_days)
     with:
       that: ${sum(values(hosts), len(.steps?.requests?.unsigned ?? [])) == 0}
       attention: true

@@ -15,9 +15,6 @@ import (
 // A run that is held back is no failure, because a later one will do its work. But if the scheduler never starts inside
 // the window, or nobody ever gives the approval, every later run is held back too.
 
-// lastDays is how long before an expiry that becomes urgent.
-const lastDays = 10 * 24 * time.Hour
-
 const overdueCode = "postponed-too-long"
 
 // FindOverdue adds an urgent finding for each host whose certificates are in their last days, if an unattended run is
@@ -28,12 +25,12 @@ func FindOverdue(rep, read *engine.Report) {
 	}
 	overdue := engine.Finding{
 		Code:   overdueCode,
-		What:   display.Message("the renewal was postponed, although certificates have less than %s left", display.Duration(lastDays)),
+		What:   display.Message("the renewal was postponed, although certificates have less than %s left", display.Duration(kube.LastDays)),
 		Cure:   display.Message("make sure that a run starts in time and is not postponed, or renew by hand"),
 		Urgent: true,
 	}
 	if rep.IsWaiting() {
-		overdue.What = display.Message("the renewal still waits for you, although certificates have less than %s left", display.Duration(lastDays))
+		overdue.What = display.Message("the renewal still waits for you, although certificates have less than %s left", display.Duration(kube.LastDays))
 		overdue.Cure = display.Message("do what the run asks for, and start it again")
 	}
 	now := time.Now()
@@ -45,7 +42,7 @@ func FindOverdue(rep, read *engine.Report) {
 			continue
 		}
 		due := certs.Expiry{Certificates: slices.DeleteFunc(slices.Clone(found.Expiry.Certificates), isNotDue)}
-		if names, _ := due.TooLateAt(now.Add(lastDays)); names != nil {
+		if names, _ := due.TooLateAt(now.Add(kube.LastDays)); names != nil {
 			host.Findings = append(slices.Clip(host.Findings), overdue)
 		}
 	}

@@ -223,11 +223,17 @@ type requestOthers struct {
 	Exchange string          `yaml:"exchange" default:"certbook-requests/${host.name}" doc:"the directory on the controller for CSRs and signed certificates"`
 }
 
+// urgency is what requestOthers finds out about the certificates that need no request.
+type urgency struct {
+	LastDays bool `expr:"last_days" doc:"whether a certificate that needs no external CA can be renewed, and has less than ten days left" json:"last_days,omitempty"`
+}
+
 // RequestSpec describes the action request-other-certs.
 func RequestSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &requestOthers{} },
 		Effect:  engine.Prepares,
+		Outputs: urgency{},
 		Verb:    "request",
 		Object:  "certificate",
 		Scope:   engine.ScopeSiteService,
@@ -270,10 +276,35 @@ func (a *requestOthers) read(ctx context.Context, p engine.Probe) (exchange, err
 	return readExchange(ctx, p, a.Exchange, certs, listed, look)
 }
 
+// findUrgency looks at the dates first, so that it only asks the hosts of the CAs in the last days.
+func (a *requestOthers) findUrgency(ctx context.Context, p engine.Probe) (urgency, error) {
+	listed, err := a.List.read(ctx, p)
+	if err != nil || len(listed) == 0 {
+		return urgency{}, err
+	}
+	now, err := p.Now(ctx)
+	if err != nil {
+		return urgency{}, err
+	}
+	urgent := List{Host: a.Host, Groups: a.Groups}
+	for _, c := range listed {
+		if !c.entry.External && c.StateAt(now, min(a.Before.Std(), kube.LastDays)) != kube.OK {
+			urgent.Certificates = append(urgent.Certificates, c.entry)
+		}
+	}
+	certs, err := urgent.Examine(ctx, p, Look{Now: now, Before: a.Before.Std(), CAs: true, Ports: true})
+	canBeRenewed := func(c *Certificate) bool { return c.Problem == nil }
+	return urgency{LastDays: slices.ContainsFunc(certs, canBeRenewed)}, err
+}
+
 // Check implements engine.Action.
 func (a *requestOthers) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	x, err := a.read(ctx, p)
-	return engine.Result{Changes: x.changes(), Findings: x.findings}, err
+	if err != nil {
+		return engine.Result{}, err
+	}
+	out, err := a.findUrgency(ctx, p)
+	return engine.Result{Changes: x.changes(), Findings: x.findings, Outputs: out}, err
 }
 
 // Apply implements engine.Applier.
