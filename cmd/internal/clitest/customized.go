@@ -107,6 +107,14 @@ func (s Customized) serve(w http.ResponseWriter, r *http.Request) {
 		state, _ := os.ReadFile(filepath.Join(s.Dir, "admin_state")) // There is no file before the first change.
 		fmt.Fprintf(w, `{"admin_state":%q}`, cmp.Or(string(state), "ready"))
 		return
+	case "GET /v3/services/haproxy/runtime/backends/kube-apiserver/servers":
+		others, _ := os.ReadFile(filepath.Join(s.Dir, "other_servers")) // A test may replace m2 with this JSON.
+		state, _ := os.ReadFile(filepath.Join(s.Dir, "admin_state"))
+		if others == nil {
+			others = []byte(`,{"name":"m2","admin_state":"ready","operational_state":"up"}`)
+		}
+		fmt.Fprintf(w, `[{"name":"m1","admin_state":%q,"operational_state":"up"}%s]`, cmp.Or(string(state), "ready"), others)
+		return
 	case "GET /api/now/table/change_request":
 		call = "change " + r.URL.Query().Get("number")
 		fmt.Fprint(w, changeRequests(r.URL.Query()))

@@ -15,7 +15,7 @@ vars:
 
 insert:
   # If the load balancer does not answer, the master is not changed, and the run ends.
-  # These steps do not look at the other servers, so make sure that one of them is ready.
+  # The same happens if no other server could take its requests.
   - at: before_host
     steps:
       - id: server
@@ -36,6 +36,25 @@ insert:
           warning: >-
             ${host.name} was out of the load balancer before this run, and stays out; a cancelled run may have left it so;
             if nobody needs that, set the server ${vars.backend}/${host.name} to ready
+
+      - id: servers
+        action: http-request
+        when: not steps.server.skipped && not change.down
+        with:
+          method: GET
+          url: ${vars.haproxy}/v3/services/haproxy/runtime/backends/${vars.backend}/servers
+          headers: {Authorization: "Basic ${toBase64(vars.haproxy_login)}"}
+          log_output: true
+
+      # The last server that gets requests must not leave, unless the backend has no other one.
+      - id: another_is_ready
+        action: assert
+        when: not steps.servers.skipped && len(fromJSON(steps.servers.body)) > 1
+        with:
+          that: >-
+            ${let serving = filter(fromJSON(steps.servers.body), .admin_state == "ready" && .operational_state == "up");
+            len(serving) != 1 || serving[0].name != host.name}
+          message: ${host.name} is the last server of the backend ${vars.backend} that is up and ready; bring another one back, and run again
 
       - id: leave
         action: http-request
