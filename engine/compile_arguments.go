@@ -103,6 +103,7 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 		bound.mayRestart = restarter.MayRestart()
 		bound.startChecker, _ = action.(startChecker)
 	}
+	bound.touchesProcesses = step.spec.touchesProcesses(action)
 	bound.stateKeeper, _ = action.(stateKeeper)
 	description := descriptionOf(action)
 	bound.restartsEachTime = description.RestartsEachTime

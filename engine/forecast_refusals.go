@@ -34,6 +34,10 @@ func (x *execution) checkBeforeChanges(ctx context.Context, plays []PlannedPlay)
 		return isLost || slices.ContainsFunc(h.reports, (*StepReport).changesHost)
 	})
 
+	if !x.checkRoots(ctx, plays, names) {
+		return false
+	}
+
 	var mu sync.Mutex
 	toPrepare := map[string][]foreseenRestart{}
 	x.forEachHost(names, func(h *hostState) {

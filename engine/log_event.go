@@ -317,6 +317,8 @@ type Invocation struct {
 	Exchange  string   `json:"exchange,omitempty"`
 	Cluster   string   `json:"cluster,omitempty"` // its name
 
+	Roots map[string]string `json:"roots,omitempty"` // by host: its root directory, unless that is / or a sandbox
+
 	// A run may have to match a saved plan. At most one of these names its file.
 	SavedPlan string `json:"saved_plan,omitempty"` // The plan was named in place of the playbook, and has set all flags.
 	Expect    string `json:"expect,omitempty"`     // The plan was given with --expect, beside the other flags.

@@ -210,6 +210,7 @@ type boundStep struct {
 	useVerifier  rehearser // see [contract.Description].VerifiesUse
 
 	mayRestart       []string // see Restarter
+	touchesProcesses bool     // see Spec.touchesProcesses
 	restartsEachTime bool     // see [contract.Description]
 	isExcused        bool     // An earlier release has begun the run with arguments that a new run must not have.
 }

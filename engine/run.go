@@ -54,6 +54,9 @@ type Runner struct {
 	// Warnings are about the documents of the plan. The log and the report of the run have them.
 	Warnings []string
 
+	// Roots has, by host, the root directories that only redirect files. A restart on such a host is refused.
+	Roots map[string]string
+
 	// Lock says in whose name hosts are locked.
 	Lock Locking
 

@@ -106,8 +106,12 @@ func (s *stepRun) apply(ctx context.Context, action Applier, h Host) error {
 // preparation gets what a restart needs. See [startChecker].
 type preparation = func(context.Context, Host) error
 
-// prepareRestart returns an error if the step must not make its changes, because a process would not start again.
+// prepareRestart returns an error if the step must not make its changes, because it would restart the wrong process,
+// or one that does not start again.
 func (s *stepRun) prepareRestart(ctx context.Context, action Action, changes []Change) error {
+	if err := s.checkRoot(ctx, action); err != nil {
+		return err
+	}
 	prepare, err := s.checkStart(ctx, action, s.recorder(), changes)
 	if err != nil || prepare == nil {
 		return err

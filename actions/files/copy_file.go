@@ -162,7 +162,9 @@ func (a *CopyFile) MayRestart() []string {
 
 // Describe is called by the engine. A plan checks a copy between two machines even if its condition is not known yet.
 func (a *CopyFile) Describe() contract.Description {
-	return contract.Description{Pruned: a.pruned, IsOptional: a.Optional, IsCheckedEarly: a.From != a.To}
+	return contract.Description{
+		Pruned: a.pruned, IsOptional: a.Optional, IsCheckedEarly: a.From != a.To, SparesProcesses: true,
+	}
 }
 
 // Check implements engine.Action.

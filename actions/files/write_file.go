@@ -72,6 +72,11 @@ func (a *WriteFile) Rehearse(ctx context.Context, p engine.Probe) error {
 	return a.copyText().Rehearse(ctx, p)
 }
 
+// Describe tells the engine that only the kubelet restarts a pod whose manifest is written.
+func (*WriteFile) Describe() contract.Description {
+	return contract.Description{SparesProcesses: true}
+}
+
 // MayRestart implements engine.Restarter.
 func (a *WriteFile) MayRestart() []string { return a.copyText().MayRestart() }
 

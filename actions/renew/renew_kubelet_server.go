@@ -169,6 +169,11 @@ func (o *ownPair) problem() string {
 	return ""
 }
 
+// Describe tells the engine whether the step leaves the restart to a later one.
+func (a *RenewKubeletServer) Describe() contract.Description {
+	return contract.Description{SparesProcesses: a.OnlyRemove}
+}
+
 // MayRestart implements engine.Restarter.
 func (a *RenewKubeletServer) MayRestart() []string { return []string{"kubelet"} }
 

@@ -62,6 +62,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 	isAtUsersGate := isAtGate && (g.hookFailed || isOwnPlaybook(origin.Invocation))
 	errorSaysWhatToDo := rep.AttentionOnly && !rep.IsDeclined() && !isAtUsersGate || isLockedOut
 	var mistake interface{ NeedsEdit() }
+	withoutWayOut := g
 	switch wayOut := wayOutOf(rep.Err); {
 	case errors.As(rep.Err, new(*engine.ObsoleteError)), leavesNothing && errorSaysWhatToDo:
 		g.finish, g.instead = advice.Advice{}, advice.Advice{}
@@ -91,7 +92,7 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 		g.instead = advice.Advice{}
 	}
 	if assignment := overrulingAssignment(rep); assignment != "" {
-		g.instead = g.overruling(assignment, rep, origin, scope)
+		g.instead = withoutWayOut.overruling(assignment, rep, origin, scope)
 	}
 	g.finish.BreakLock = g.finish.BreakLock || origin.BreakLock && g.finish.Verb == advice.VerbRun
 	return g

@@ -44,6 +44,8 @@ type visit struct {
 
 	formerKeys history.Cluster // [Store.Recognize] has found these.
 
+	roots map[string]string // See [engine.Invocation.Roots].
+
 	unreachable []string
 
 	members []string // These hosts belong to the cluster, even if it has not seen them.
@@ -68,6 +70,7 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 	c.Postponed = report.HeldBack(rep)
 	c.visit = visit{started: rep.Run.Started, origin: originOfThreshold(in), partial: in.Limit != ""}
 	c.visit.isRenewal = in.Identity() == advice.Renew
+	c.visit.roots = in.Roots
 	if rep.Err != nil {
 		c.Error, c.Waits = report.Failures(rep), rep.IsWaiting()
 	}
@@ -123,7 +126,11 @@ func (c *Cluster) setHosts(rep *engine.Report, in *engine.Invocation) {
 			c.Hosts[i].Error = ""
 		}
 		c.Hosts[i].Host = c.hostName(h.Host)
-		c.memory.Observations[c.hostName(h.Host)] = observe(rep, h.Host, in, c.Checked)
+		seen := observe(rep, h.Host, in, c.Checked)
+		if seen.Master.IsKnown() {
+			seen.Master.Root = c.visit.rootOf(h.Host)
+		}
+		c.memory.Observations[c.hostName(h.Host)] = seen
 	}
 	c.addLeftOut(rep.LeftOut)
 }

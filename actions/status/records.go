@@ -93,6 +93,7 @@ func (c Cluster) evidence() identity.Evidence {
 		}
 	}
 	slices.Sort(e.Hosts)
+	e.Roots = c.roots(e.Masters)
 	return e
 }
 

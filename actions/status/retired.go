@@ -45,7 +45,7 @@ func (c Cluster) isRetired() bool {
 func (c Cluster) commandToDrop(now time.Time) string {
 	isSilent := now.Sub(c.Checked) > 7*24*time.Hour
 	noHostAnswers := len(c.Hosts) > 0 && len(c.unreachable()) == len(c.Hosts)
-	mayBeRetired := c.memory.isGone || isSilent || noHostAnswers
+	mayBeRetired := c.memory.isGone || isSilent || noHostAnswers || c.isBelowRoot()
 	if c.marker == "" || !mayBeRetired || c.Urgency(now) == certs.Fine {
 		return ""
 	}

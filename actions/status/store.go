@@ -219,6 +219,7 @@ func read(name string) (Cluster, error) {
 	for _, source := range f.Sources {
 		inventories = append(inventories, source.Inventory)
 	}
+	f.Sources = withRootOf(f.key(), f.Sources)
 	f.Cluster.memory = f.memory
 	waitsForCA := f.runHasWaited() && len(f.Site.Pending) == 0 // A gate would have left pending work.
 	f.Cluster.memory.Site = f.Site.Upgraded(inventories, waitsForCA)

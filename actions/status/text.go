@@ -175,8 +175,10 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 	for _, c := range list {
 		c.text(report.Style{Language: l, Scope: c.readerScope()}, w, now, width)
 	}
-	if len(list) > 0 && !timer && !list[0].memory.isGone {
-		fmt.Fprintf(w, "\n%s\n", display.Wrap(list[0].timerAdvice(l), width, 0))
+	isReal := func(c Cluster) bool { return !c.isBelowRoot() }
+	newest := max(0, slices.IndexFunc(list, isReal)) // A rehearsal must not take the place of its cluster in the advice.
+	if len(list) > 0 && !timer && !list[newest].memory.isGone {
+		fmt.Fprintf(w, "\n%s\n", display.Wrap(list[newest].timerAdvice(l), width, 0))
 	}
 }
 

@@ -109,6 +109,10 @@ type Description struct {
 	// connection is lost during the step, a resumed run asks before it repeats that.
 	RestartsEachTime bool
 
+	// SparesProcesses is set by an engine.Restarter that does not itself restart or reload anything on its host, with
+	// these arguments. Any other one is refused on a host whose root directory is no sandbox.
+	SparesProcesses bool
+
 	// VerifiesUse is set if the step fails while a process uses an old file. The action must be a [Rehearser]. If a
 	// run would write files and then restart nothing, the engine rehearses the step before the first change.
 	VerifiesUse bool

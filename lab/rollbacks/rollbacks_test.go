@@ -177,6 +177,7 @@ func newScene(t *testing.T, certbook string, seed int) *scene {
 		require.NoError(t, err)
 		s.write("/usr/local/bin/"+name, string(script))
 	}
+	require.NoError(t, os.Mkdir(s.root+"/.sandbox", 0o755)) // Its systemctl is not that of this machine.
 	s.flags = []string{"--root", s.root}
 	if seed%5 == 0 {
 		server := hosttest.SSHD(t, hosttest.SSHDOptions{Binds: binds, HostKeys: []string{"ed25519"}})

@@ -91,7 +91,7 @@ func (s site) inventory(hosts []string, rest string) {
 	text := "version: 1\nhosts:\n"
 	var masters []string
 	for _, host := range hosts {
-		require.NoError(s.t, os.MkdirAll(filepath.Join(s.dir, host), 0o755))
+		require.NoError(s.t, os.MkdirAll(filepath.Join(s.dir, host, ".sandbox"), 0o755)) // Each has its own systemctl.
 		text += fmt.Sprintf("  %s: {connection: local, root: %q}\n", host, filepath.Join(s.dir, host))
 		if strings.HasPrefix(host, "m") {
 			masters = append(masters, host)

@@ -26,6 +26,7 @@ func (o *Options) invocation(playbook string, inventory *schema.Inventory) (*eng
 	if in.Cluster, err = o.inventorySource().ClusterName(o.Name, inventory); err != nil {
 		return nil, usageError{err}
 	}
+	in.Roots = rootsOutsideSandbox(inventory)
 	return in, nil
 }
 

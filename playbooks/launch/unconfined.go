@@ -2,29 +2,42 @@ package launch
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"certbook/engine"
 	"certbook/engine/host"
+	"certbook/engine/system"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
-// warnOfRealServices says that a root directory only redirects files. Somebody who rehearses on a copy of
-// /etc/kubernetes would otherwise restart the real control plane. The sandbox has simulated services.
+// rootsOutsideSandbox returns, by host, the root directories whose services are the real ones of this machine.
+func rootsOutsideSandbox(inventory *schema.Inventory) (roots map[string]string) {
+	for name, h := range inventory.Hosts {
+		root := system.RootOutsideSandbox(h.Root)
+		if root == "" {
+			continue
+		}
+		if roots == nil {
+			roots = map[string]string{}
+		}
+		roots[name] = root
+	}
+	return roots
+}
+
+// warnOfRealServices says that a root directory only redirects files. The engine refuses restarts there, but it cannot
+// know what a command does.
 func (j *Job) warnOfRealServices(plan *engine.Plan) {
 	var roots []string
 	for _, name := range plan.HostNames() {
-		root := j.docs.Inventory.Hosts[name].Root
-		if root != "" && root != "/" && !j.isOfSandbox(name) {
+		if root := j.docs.Inventory.Hosts[name].Root; system.RootOutsideSandbox(root) != "" {
 			roots = append(roots, root)
 		}
 	}
 	if len(roots) > 0 {
-		j.warn(display.Message("only the files are taken from %s; services, containers and commands are the real ones of this machine; "+
-			"give a rehearsal its own --run-dir, or it changes the status of the real cluster",
+		j.warn(display.Message("only the files are taken from %s; services, containers and commands are the real ones of this machine",
 			display.Names(roots, 3)))
 	}
 }
@@ -61,10 +74,5 @@ func (j *Job) warnOfUnconfinedCommands(ctx context.Context, plan *engine.Plan, m
 
 // isOfSandbox reports whether a host is a simulated master of 'certbook demo'.
 func (j *Job) isOfSandbox(name string) bool {
-	root := j.docs.Inventory.Hosts[name].Root
-	if root == "" {
-		return false
-	}
-	_, err := os.Stat(filepath.Join(root, ".sandbox"))
-	return err == nil
+	return system.IsSandbox(j.docs.Inventory.Hosts[name].Root)
 }

@@ -127,6 +127,7 @@ func (e emergency) addWorker() {
 	nodetest.Put(e.T, filepath.Join(root, "etc/hostname"), "w1\n", 0o644)
 	nodetest.Put(e.T, filepath.Join(root, "usr/bin/systemctl"), "#!/bin/sh\nprintf 'ActiveState=active\\nSubState=running\\nLoadState=loaded\\nMainPID=0\\n'\n", 0o755)
 	require.NoError(e, os.Mkdir(filepath.Join(root, "run"), 0o755))
+	require.NoError(e, os.Mkdir(filepath.Join(root, ".sandbox"), 0o755))
 
 	pki := filepath.Join(e.dir, "m3/etc/kubernetes/pki")
 	ca, err := tls.LoadX509KeyPair(pki+"/ca.crt", pki+"/ca.key")

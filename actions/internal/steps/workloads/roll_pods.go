@@ -11,6 +11,7 @@ import (
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -105,6 +106,11 @@ func (a *rollPods) publishedSince(ctx context.Context, p engine.Probe) (string, 
 	}
 	record, err := kubeapi.Admin(p).ConfigMap(ctx, "kube-system", recordName)
 	return record.Data[sinceKey(names[0])], err
+}
+
+// Describe tells the engine that the action only works through the API.
+func (*rollPods) Describe() contract.Description {
+	return contract.Description{SparesProcesses: true}
 }
 
 // MayRestart implements engine.Restarter.

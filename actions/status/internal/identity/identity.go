@@ -22,6 +22,7 @@ type Evidence struct {
 	IsGone  bool          // The file of its inventory no longer exists.
 	Hosts   []string      // These are the names in the inventory, sorted.
 	Masters []Master
+	Roots   []string // These are the root directories of the masters. It is empty if they are not known.
 
 	IsNameGenerated bool // Certbook has made the name from the list of masters, with which it changes.
 }
@@ -31,6 +32,9 @@ func (e Evidence) hasChosenName() bool { return e.Name != "" && !e.IsNameGenerat
 // Same reports whether two records are about the same cluster. In doubt they are not, because a cluster that is listed
 // twice does less harm than one that is hidden.
 func Same(a, b Evidence) bool {
+	if haveOtherRoots(a, b) {
+		return false
+	}
 	sameName := a.Name != "" && a.Name == b.Name
 	shared, different := compareKeys(a.Masters, b.Masters)
 	if shared+different == 0 { // One of them has read no master, so only what the user has typed can be compared.
@@ -79,6 +83,17 @@ func Find(records []Evidence, e Evidence) int {
 	}
 	return best
 }
+
+// haveOtherRoots reports whether one record is about files below a root directory, and the other one is not about these.
+func haveOtherRoots(a, b Evidence) bool {
+	if len(a.Roots) > 0 && len(b.Roots) > 0 {
+		return !slices.ContainsFunc(a.Roots, func(root string) bool { return slices.Contains(b.Roots, root) })
+	}
+	return (a.IsBelowRoot() || b.IsBelowRoot()) && !a.HasPathOf(b.Key)
+}
+
+// IsBelowRoot reports whether all masters are known to have a root directory that is no sandbox.
+func (e Evidence) IsBelowRoot() bool { return len(e.Roots) > 0 && !slices.Contains(e.Roots, NoRoot) }
 
 func (e Evidence) hadOtherName() bool {
 	return slices.ContainsFunc(e.Former, func(s history.Key) bool {

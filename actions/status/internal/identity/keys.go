@@ -14,7 +14,11 @@ type Master struct {
 	Address string              `json:"address,omitempty"`
 	CAs     string              `json:"cas,omitempty"`  // The first releases have stored only this fingerprint of all CAs.
 	Keys    map[string][]string `json:"keys,omitempty"` // For each CA and for sa, it has the present key and those that rotations have replaced.
+	Root    string              `json:"root,omitempty"` // Its files were read below this directory. Releases up to 0.15.0 have not stored it.
 }
+
+// NoRoot is the root directory of a master that is read as it is, or belongs to a sandbox.
+const NoRoot = "/"
 
 // idLength is the number of digits by which the record of a rotation names a key.
 const idLength = 48
