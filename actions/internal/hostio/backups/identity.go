@@ -32,9 +32,7 @@ func identify(ctx context.Context, p engine.Probe) (identity, error) {
 
 // createIdentity is identify for a host that may not have its idFile yet.
 func createIdentity(ctx context.Context, h engine.Host) (identity, error) {
-	script := engine.Script("make sure that "+idFile+" exists", identifyScript, h.Path("/"), h.Path(idFile))
-	script.Stdin = []byte(rand.Text() + "\n")
-	script.Argv = append(script.Argv, "create")
+	script := engine.Script("make sure that "+idFile+" exists", identifyScript, h.Path("/"), h.Path(idFile), rand.Text())
 	return parseIdentity(h.Exec(ctx, script))
 }
 

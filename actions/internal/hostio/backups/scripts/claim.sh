@@ -11,10 +11,12 @@ umask 077
 make_directory "$1"
 claim=$1/.certbook-claim
 if problem=$(mkdir -- "$claim" 2>&1); then
+	trap 'rm -rf -- "$claim"' EXIT # After a failure, as on a full disk, the next try must get the directory.
 	printf '%s\n' "$2" >"$claim/mark"
 	flush "$claim/mark"
 	mv -f -- "$claim/mark" "$1/.certbook-backup"
-	flush "$1"
+	trap - EXIT
+	flush "$1" "$claim"
 elif [ ! -d "$claim" ]; then
 	printf '%s\n' "$problem" >&2
 	exit 1

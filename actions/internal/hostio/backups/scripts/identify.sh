@@ -1,17 +1,17 @@
 #!/bin/sh
 # Prints a hash of the IDs of the host, the inode of ID-FILE, and the host name.
 #
-#	identify.sh ROOT ID-FILE [create]
+#	identify.sh ROOT ID-FILE [NEW-ID]
 #
-# With create, a missing ID-FILE gets what is on standard input. A user who may not have that file is known by the
-# host name instead.
+# A missing ID-FILE is created with NEW-ID. A user who may not have that file is known by the host name instead.
 set -eu
 . ../../../../../engine/script/scripts/flush.sh
 umask 077
 export LC_ALL=C
 if [ -n "${3-}" ] && [ ! -e "$2" ]; then
-	{ make_directory "${2%/*}" && cat >"$2.$$" && flush "$2.$$" && ln -- "$2.$$" "$2" && flush "${2%/*}"; } 2>/dev/null || :
-	rm -f -- "$2.$$" 2>/dev/null || :
+	{
+		make_directory "${2%/*}" && printf '%s\n' "$3" >"$2.$$" && flush "$2.$$" && mv -n -- "$2.$$" "$2" && flush "${2%/*}"
+	} 2>/dev/null || :
 fi
 
 # The name becomes part of a path.
