@@ -52,6 +52,16 @@ func (v stepView) OtherHost(ctx context.Context, name string) Probe {
 	return v.s.observe(ctx, func(other string, _ []string, _ bool) bool { return other == name })[name]
 }
 
+func (v stepView) HostsIn(group string) (names []string) {
+	for name, host := range v.s.plan.Hosts {
+		if slices.Contains(host.Groups, group) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 func (v stepView) StartedHosts() []string {
 	batches := v.s.play.Batches
 	own := slices.IndexFunc(batches, func(batch []string) bool { return slices.Contains(batch, v.s.h.name) })

@@ -62,11 +62,12 @@ plays:
           restart_all: ${vars.restart_all}
 
       # A key that does not match its certificate prevents the component from
-      # starting again. On the etcd hosts, the pair is renewed below.
+      # starting again. On the etcd hosts, the pair is renewed below. A master's
+      # pair for etcd counts as lost.
       - id: whole_pairs
         action: assert
         with:
-          that: ${"etcd" in host.groups || len(steps?.preflight?.half_renewed ?? []) == 0}
+          that: ${"etcd" in host.groups || len(steps?.preflight?.half_renewed ?? []) == 0 || steps.this_master.damaged}
           message: a private key does not match its certificate, as after an interrupted renewal; fix that first with 'certbook run renew'
 
       # A host with a different CA would sign certificates that the others do not
@@ -251,14 +252,20 @@ plays:
     steps:
       - id: revive_api
         action: restart-service
-        when: not (steps?.preflight?.healthy ?? true) && steps.expiry.control_plane_expired == 0 && true in gather("expiry.etcd_down") && vars.restart != "none"
+        when: >-
+          not (steps?.preflight?.healthy ?? true) && steps.expiry.control_plane_expired == 0 && not steps.this_master.damaged &&
+          true in gather("expiry.etcd_down") && vars.restart != "none"
         with: {name: kubelet, force: true}
 
       - id: api_revived
         action: wait-ready
-        when: not (steps?.preflight?.healthy ?? true) && steps.expiry.control_plane_expired == 0 && true in gather("expiry.etcd_down") && vars.restart != "none"
+        when: >-
+          not (steps?.preflight?.healthy ?? true) && steps.expiry.control_plane_expired == 0 && not steps.this_master.damaged &&
+          true in gather("expiry.etcd_down") && vars.restart != "none"
         with: {within: 6m}
 
+  # A master that has lost its client certificate counts as damaged, and is left to
+  # 'certbook run renew', which also replaces whatever else is lost there.
   - name: requests
     hosts: masters
     serial: all
@@ -266,6 +273,7 @@ plays:
     steps:
       - id: requests
         action: request-certs
+        when: not steps.this_master.damaged
         with:
           to: ${vars.exchange}/${host.name}
           names: [apiserver-etcd-client]
@@ -293,12 +301,13 @@ plays:
     serial: 1
     on_failure: rollback
     steps:
-      # A plan cannot know the cluster's health while members have expired.
-      - {include: steps/gate.yaml, when: 'not (run.dry && true in gather("expiry.etcd_down"))'}
+      # A plan cannot know the cluster's health while members have expired. A master
+      # that stays as it is does not wait for a damaged one.
+      - {include: steps/gate.yaml, when: 'not (run.dry && true in gather("expiry.etcd_down")) && not steps.this_master.damaged && (steps.this_master.will_change || true not in gather("this_master.damaged"))'}
 
       - id: healthy_before
         action: wait-ready
-        when: steps.expiry.control_plane_expired == 0
+        when: steps.expiry.control_plane_expired == 0 && not steps.this_master.damaged
         with: {within: 2m}
 
       - place: before_host
@@ -309,6 +318,7 @@ plays:
 
       - id: install
         action: install-certs
+        when: not steps.this_master.damaged
         with:
           from: ${vars.exchange}/${host.name}
           names: [apiserver-etcd-client]
@@ -326,12 +336,12 @@ plays:
       # Restarting the kubelet resets that.
       - id: kubelet
         action: restart-service
-        when: steps.expiry.control_plane_expired > 0 && steps.left.control_plane_expired == 0 && vars.restart != "none"
+        when: steps.expiry.control_plane_expired > 0 && steps.left.control_plane_expired == 0 && not steps.this_master.damaged && vars.restart != "none"
         with: {name: kubelet, force: true}
 
       - id: restart
         action: restart-container
-        when: steps.left.control_plane_expired == 0
+        when: steps.left.control_plane_expired == 0 && not steps.this_master.damaged
         with:
           components: [kube-apiserver]
           method: ${vars.restart}
@@ -342,7 +352,7 @@ plays:
 
       - id: healthy_after
         action: wait-ready
-        when: steps.left.control_plane_expired == 0 && vars.restart != "none"
+        when: steps.left.control_plane_expired == 0 && not steps.this_master.damaged && vars.restart != "none"
         with: {within: 3m}
 
       - id: client_verified

@@ -32,7 +32,8 @@ func IncludeEtcdHosts(rep *engine.Report, areNamed bool, add func()) {
 func (s hostSteps) needsEtcdHosts() bool {
 	isNotFine := func(c Certificate) bool { return c.State != string(kube.OK) }
 	_, isClientDue := s.expiry.dueEtcdClient()
-	return isClientDue || s.reachesNoEtcd() || slices.ContainsFunc(s.proofs.Etcd.Certificates, isNotFine)
+	_, isClientLost := s.expiry.lostEtcdClient()
+	return isClientDue || isClientLost || s.reachesNoEtcd() || slices.ContainsFunc(s.proofs.Etcd.Certificates, isNotFine)
 }
 
 // reachesNoEtcd reports whether the master's API server is down, and no endpoint of its external etcd answers. A member
@@ -44,8 +45,8 @@ func (s hostSteps) reachesNoEtcd() bool {
 
 // dueEtcdClient returns the API server's client certificate for etcd, if another host has to sign a new one.
 func (e Expiry) dueEtcdClient() (_ Certificate, isDue bool) {
-	client := e.named(catalog.APIToEtcd)
-	return client, e.role() == catalog.Master && client.External && !client.Listed && client.Verdict().NeedsDates
+	client, isLost := e.lostEtcdClient()
+	return client, e.role() == catalog.Master && client.External && !client.Listed && client.Verdict().NeedsDates && !isLost
 }
 
 // named returns the certificate with a name, or the zero value.
@@ -64,16 +65,16 @@ func (e Expiry) role() catalog.Role {
 
 // etcdHosts is what a report has of the hosts that run an etcd member.
 type etcdHosts struct {
-	read      int             // So many of them were read.
-	unchecked []string        // These hosts of the group etcd could not be read.
-	keys      map[string]bool // It has the fingerprint of each CA whose key is on a host that kubeadm has set up for etcd.
-	inFiles   map[string]bool // It has the fingerprint of each certificate in a file of any host.
-	areUnits  bool            // A systemd unit runs etcd on one of them, so kubeadm has not set it up.
-	areInRun  bool            // The report is that of a run or a plan that may change them.
+	read      int               // So many of them were read.
+	unchecked []string          // These hosts of the group etcd could not be read.
+	signers   map[string]string // It has a member of kubeadm with the key of a CA, by the fingerprint of that CA.
+	inFiles   map[string]bool   // It has the fingerprint of each certificate in a file of any host.
+	areUnits  bool              // A systemd unit runs etcd on one of them, so kubeadm has not set it up.
+	areInRun  bool              // The report is that of a run or a plan that may change them.
 }
 
 func etcdHostsOf(rep *engine.Report) etcdHosts {
-	hosts := etcdHosts{keys: map[string]bool{}, inFiles: map[string]bool{}}
+	hosts := etcdHosts{signers: map[string]string{}, inFiles: map[string]bool{}}
 	for _, name := range rep.Order {
 		hosts.unchecked = slices.AppendSeq(hosts.unchecked, maps.Keys(rep.Hosts[name].UncheckedEtcdHosts))
 		for _, step := range rep.Steps[name] {
@@ -89,12 +90,17 @@ func etcdHostsOf(rep *engine.Report) etcdHosts {
 		}
 		hosts.areUnits = hosts.areUnits || server.RenewedBy == kube.ByIssuer && !server.External
 		if steps.expiry.role() == catalog.Member && server.Renewable {
-			hosts.keys[steps.expiry.named(catalog.EtcdCA).SHA256] = true
+			hosts.signers[steps.expiry.named(catalog.EtcdCA).SHA256] = name
 		}
 		hosts.areInRun = hosts.areInRun || steps.expiry.EtcdHost && steps.canChange
 	}
 	slices.Sort(hosts.unchecked)
 	return hosts
+}
+
+// signerFor returns a member with the key of the CA that a host has for etcd, or "".
+func (members etcdHosts) signerFor(host Expiry) string {
+	return members.signers[host.named(catalog.EtcdCA).SHA256]
 }
 
 // concludeEtcd gives the hosts of a report their findings about an external etcd. It may be called again after hosts
@@ -106,9 +112,11 @@ func concludeEtcd(rep *engine.Report) {
 		host, steps := rep.Hosts[name], sumUpSteps(rep.Steps[name])
 		if steps.expiry.role() == catalog.Member {
 			host.Findings = members.adviseOnMember(host.Findings, steps.expiry)
+			host.Findings = members.adviseOnDamagedMember(host.Findings, steps.expiry)
 			continue
 		}
 		host.Findings = members.adviseOnClient(host.Findings, steps)
+		host.Findings = members.adviseOnLostClient(host.Findings, steps)
 
 		etcd := steps.proofs.Etcd
 		host.Findings = slices.DeleteFunc(host.Findings, etcd.isSubjectOf)
@@ -223,11 +231,13 @@ func (members etcdHosts) renewal() advice.Advice {
 
 // adviseOnMember replaces the advice to renew a host that runs only etcd, because the playbook renew is for masters.
 func (members etcdHosts) adviseOnMember(findings []engine.Finding, member Expiry) []engine.Finding {
-	hasSigner := members.keys[member.named(catalog.EtcdCA).SHA256]
+	hasSigner := members.signerFor(member) != ""
 	var fix advice.Advice
 	switch {
 	case member.EtcdHost && hasSigner:
 		fix = members.renewal()
+	case member.EtcdHost && len(members.unchecked) > 0:
+		fix = members.adviceToReach()
 	case member.EtcdHost:
 		fix = advice.Run(advice.ExternalEtcd).After(display.Message("no etcd host that was checked has the key of etcd's CA; " +
 			"make sure that the group etcd has the member with that key, and that Certbook can log in there, then"))
@@ -252,7 +262,7 @@ func (members etcdHosts) adviseOnMember(findings []engine.Finding, member Expiry
 // Otherwise a renewal writes a CSR for it.
 func (members etcdHosts) adviseOnClient(findings []engine.Finding, master hostSteps) []engine.Finding {
 	client, isDue := master.expiry.dueEtcdClient()
-	hasSigner := members.keys[master.expiry.named(catalog.EtcdCA).SHA256]
+	hasSigner := members.signerFor(master.expiry) != ""
 	if !isDue || !hasSigner || members.areInRun || master.expiryIsOutdated {
 		return findings
 	}

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/csr"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -94,7 +95,7 @@ func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 			}
 			if !bytes.Equal(sent, have.Files[t.Name]) {
 				problem = "the request on the controller is missing or different"
-			} else if a.Identify {
+			} else if a.identifies(p, t) {
 				problem, err = a.identified(t, sent)
 			}
 			if err != nil {
@@ -123,6 +124,11 @@ func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	}
 	res.Outputs = out
 	return res, nil
+}
+
+// identifies reports whether a request is also signed with the old key. sign-certs needs that for groups of the site's own.
+func (a *RequestCerts) identifies(p engine.Probe, t kube.Found) bool {
+	return a.Identify || kube.HasGroupsOfSite(t.Name, t.Leaf().Subject) && inrun.Of(p).HostsIn("etcd") != nil
 }
 
 // identified says why the controller cannot tell which node a request comes from, or "".
@@ -161,7 +167,7 @@ func (a *RequestCerts) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	for _, t := range targets {
-		if a.Identify {
+		if a.identifies(h, t) {
 			if err := a.identify(ctx, h, t, have.Files[t.Name]); err != nil {
 				return fmt.Errorf("%s: %w", t.Name, err)
 			}

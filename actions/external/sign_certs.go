@@ -58,7 +58,8 @@ It signs nothing else: the common name must be the one that kubeadm uses for tha
 certificate, with the usage clientAuth only, no SANs, and no CA. A kubelet only gets
 a certificate for its own node: its old certificate must be signed by this cluster's
 CA, the old key must have signed the request (identify in request-certs), and no
-other host may be that node. Any other kubelet CSR is skipped and reported. Requests
+other host may be that node. Any other kubelet CSR is skipped and reported. A client
+of etcd needs the same proof for groups that kubeadm does not give it. Requests
 are not accepted from a directory on the controller that belongs to another user or
 is world-writable.`,
 		Example: `- id: sign
@@ -157,6 +158,9 @@ func (w *waiting) judge(ca []*x509.Certificate, nodes pki.Nodes) (isSigned bool,
 			return false, &refusal{err}
 		}
 	}
+	if err == nil && kube.HasGroupsOfSite(w.name, req.Subject) {
+		err = w.checkGroups(req, ca)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -166,6 +170,19 @@ func (w *waiting) judge(ca []*x509.Certificate, nodes pki.Nodes) (isSigned bool,
 	}
 	signed, err := returned.To(w.name, req.RawSubjectPublicKeyInfo)
 	return len(signed) > 0, err
+}
+
+// checkGroups returns an error unless the CA has already signed the subject of a request, for a key that its host holds.
+func (w *waiting) checkGroups(req *x509.CertificateRequest, ca []*x509.Certificate) error {
+	identity, err := w.dir.Read(w.name, csr.IdentitySuffix)
+	if err != nil {
+		return err
+	}
+	if err := kube.VerifyIdentity(w.data, identity, ca); err != nil {
+		return display.Errorf("it requests the subject %q, which is not kubeadm's, and %v; "+
+			"move the certificate away on its host, and 'certbook repair' makes one with kubeadm's subject", req.Subject.String(), err)
+	}
+	return nil
 }
 
 // checkNode returns an error unless the host of a kubelet's request is the node that it asks for.

@@ -382,7 +382,10 @@ func versions(layout kube.Layout, kubeadm kube.Version, err error, out *Readines
 func (a *Preflight) noteOtherSigners(ctx context.Context, p engine.Probe, s surveyed) {
 	for i, f := range s.found {
 		f.External = false
-		if !pki.LacksKeyOf(s.layout, f) || !kube.HalfRenewed(s.layout, f, s.public) {
+		isEtcdClient := pki.IsClientOfExternalEtcd(s.layout, f)
+		f.Renewable = f.Renewable || isEtcdClient
+		lacksKeyOfCA := isEtcdClient || pki.LacksKeyOf(s.layout, f)
+		if !lacksKeyOfCA || !kube.HalfRenewed(s.layout, f, s.public) {
 			continue
 		}
 		ca := kube.Find(s.found, f.CA)

@@ -3,6 +3,7 @@ package kube
 import (
 	"crypto/rsa"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -90,6 +91,12 @@ func SigningCA(name string) string {
 
 // IsKubeletClient reports whether a certificate is a kubelet's client certificate.
 func IsKubeletClient(name string) bool { return catalog.Named(name).IsKubeletClient() }
+
+// HasGroupsOfSite reports whether the subject of a client certificate for etcd has groups that no version of kubeadm gives it.
+func HasGroupsOfSite(name string, subject pkix.Name) bool {
+	isOfKubeadm := len(subject.Organization) == 0 || slices.Equal(subject.Organization, []string{mastersGroup})
+	return SigningCA(name) == catalog.EtcdCA && !isOfKubeadm
+}
 
 // checkSubject returns an error unless the requested subject is right for the certificate
 // called name.

@@ -76,9 +76,12 @@ func (l Layout) isEtcdOnly() bool {
 }
 
 // AsEtcdHost returns the layout of a host that the inventory has for etcd, and not as a master. A copy of admin.conf does
-// not make it one.
+// not make it one, and neither does the loss of its serving certificate.
 func (l Layout) AsEtcdHost() Layout {
-	l.EtcdOnly = l.runsOnlyEtcd()
+	_, hasAPIServer := l.Pods.Component(APIServer)
+	_, hasPod := l.Pods.Component(Etcd)
+	isMemberOfKubeadm := hasPod && !hasAPIServer && l.Exists(l.pki("etcd/ca.crt"))
+	l.EtcdOnly = isMemberOfKubeadm || l.runsOnlyEtcd()
 	return l
 }
 

@@ -23,7 +23,7 @@ import (
 // needsOtherMember reports whether these rules apply to a host. They do not while its CAs are restored or rotated,
 // because its old certificates then prove nothing.
 func needsOtherMember(p engine.Probe, layout kube.Layout) bool {
-	lacksKey := layout.EtcdOnly && slices.Contains(layout.ExternalCAs, catalog.EtcdCA)
+	lacksKey := slices.Contains(layout.ExternalCAs, catalog.EtcdCA)
 	return lacksKey && inrun.IsEtcdHost(p) && !inrun.Of(p).HasAction("install-cas")
 }
 
@@ -39,14 +39,13 @@ func (a *RenewCerts) findSigningMember(ctx context.Context, p engine.Probe, layo
 		return nil
 	}
 	own := kube.Find(found, catalog.EtcdCA)
-	ca, exists := memberWithKeyOf(ctx, p, own)
+	ca, problem := memberWithKeyOf(ctx, p, own)
 	for i, f := range found {
 		if !needsSuccessor(f) {
 			continue
 		}
-		if !exists {
-			a.unsigned[f.Name] = display.Message("no host of the group etcd that can be reached has the key of etcd's CA; " +
-				"add the member that has it, usually the first, to that group")
+		if problem != "" {
+			a.unsigned[f.Name] = problem
 			continue
 		}
 		isEntitled, err := mayHaveSuccessor(ctx, p, f, own)
@@ -72,15 +71,19 @@ func mayHaveSuccessor(ctx context.Context, p engine.Probe, f, ca kube.Found) (bo
 	return issue.HoldsKeyOf(ctx, p, f)
 }
 
-// memberWithKeyOf returns a CA for signing on another host. That host must itself use the key for etcd, so that a member
-// cannot choose another CA of the cluster.
-func memberWithKeyOf(ctx context.Context, p engine.Probe, ca kube.Found) (_ signer.CA, exists bool) {
-	remote, exists := issue.SignerElsewhere(ctx, p, ca)
-	if !exists {
-		return remote, false
+// memberWithKeyOf returns etcd's CA for signing on another host, or else says why no host can sign.
+func memberWithKeyOf(ctx context.Context, p engine.Probe, ca kube.Found) (_ signer.CA, problem string) {
+	if ca.Leaf() == nil {
+		return signer.CA{}, unreadableCA(ca)
 	}
-	layout, err := credentials.Layout(ctx, remote.Host)
-	ofHolder := kube.ChainOf(kube.Inventory(layout, nil), catalog.EtcdCA)
-	isSameKey := len(ofHolder) > 0 && certificate.SPKIHash(ofHolder[0]) == certificate.SPKIHash(ca.Leaf())
-	return remote, err == nil && isSameKey
+	holder, keyFile, unread := credentials.EtcdKeyHolder(ctx, p, ca)
+	switch {
+	case holder != nil:
+		return signer.CA{Cert: ca.Leaf(), Host: holder, KeyFile: keyFile}, ""
+	case len(unread) > 0:
+		return signer.CA{}, display.Message("%s cannot be reached or is excluded by --limit, and no other member has the key of etcd's CA; "+
+			"'certbook ping' shows why a host cannot be reached", display.Names(unread, 8))
+	}
+	return signer.CA{}, display.Message("no host of the group etcd that can be reached has the key of etcd's CA; " +
+		"add the member that has it, usually the first, to that group")
 }

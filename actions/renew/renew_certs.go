@@ -120,6 +120,8 @@ issuer.
 If the CA key is on another control-plane node only, such a certificate is signed
 there, and so is one that has expired. A host of the group etcd also gets due ones
 from the member with the key, if that CA has signed them and the host has their keys.
+With missing: generate, that member also replaces a control-plane node's lost client
+certificate for etcd, always with kubeadm's subject.
 
 A certificate that is not due keeps its dates when it is repaired or gets different
 SANs, unless force or another validity is set. Certbook signs it with openssl.

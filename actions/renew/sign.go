@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
@@ -46,6 +47,9 @@ func (a *RenewCerts) findRemoteSigners(ctx context.Context, p engine.Probe, layo
 	a.remoteSigners, a.unsigned = map[string]signer.CA{}, map[string]string{}
 	if needsOtherMember(p, layout) {
 		return a.findSigningMember(ctx, p, layout, found, now)
+	}
+	if !inrun.IsEtcdHost(p) {
+		a.findSignerOfLostClient(ctx, p, layout, found)
 	}
 	for _, caName := range layout.ExternalCAs {
 		needsSigner := func(f kube.Found) bool {

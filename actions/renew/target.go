@@ -12,6 +12,7 @@ import (
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -93,9 +94,12 @@ func (t *target) design(ctx context.Context, facts hostFacts, found []kube.Found
 	if t.certbookSigns {
 		t.algorithm = kube.CommonAlgorithm(found)
 	}
-	if t.Leaf() == nil || t.isOfAnotherMaster(facts) {
+	switch {
+	case pki.IsClientOfExternalEtcd(facts.layout, t.Found):
+		warnings = t.designLostClient(facts)
+	case t.Leaf() == nil || t.isOfAnotherMaster(facts):
 		warnings = t.reconstruct(ctx, facts, found)
-	} else {
+	default:
 		warnings = append(t.inherit(t.withOwnFault(ctx, facts), facts), t.noteChangeOfIssuer(ca, t.Leaf())...)
 	}
 	if t.Kind == kube.KindKubeconfig {

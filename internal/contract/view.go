@@ -33,6 +33,9 @@ type View[Probe, Action, Change any] interface {
 	// OtherHost returns one such host, or nil if OtherHosts would leave it out.
 	OtherHost(ctx context.Context, name string) Probe
 
+	// HostsIn returns the sorted names of the inventory's hosts in a group, whether or not the run can reach them.
+	HostsIn(group string) []string
+
 	// StartedHosts returns the hosts of the step's batch, and those of the earlier batches.
 	StartedHosts() []string
 
@@ -124,6 +127,9 @@ func (Outside[Probe, _, _]) OtherHosts(context.Context, func([]string, bool) boo
 
 // OtherHost implements [View].
 func (Outside[Probe, _, _]) OtherHost(context.Context, string) (none Probe) { return none }
+
+// HostsIn implements [View].
+func (Outside[_, _, _]) HostsIn(string) []string { return nil }
 
 // StartedHosts implements [View].
 func (Outside[_, _, _]) StartedHosts() []string { return nil }

@@ -6,6 +6,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/advice"
@@ -69,4 +70,32 @@ func (c *cluster) stageOfEtcdByHand() stage {
 		return repairSeparately
 	}
 	return byHand
+}
+
+// isMemberThatNobodySignsFor reports whether an etcd host lacks the CA key, and has lost or damaged a certificate that its
+// member needs. Another member only renews intact ones.
+func (h Host) isMemberThatNobodySignsFor() bool {
+	return h.isEtcdHost() && h.hasCertificate(func(c certs.Certificate) bool {
+		return c.Verdict().Obstacle == catalog.NoSigningKey && c.Verdict().TakesDown(kube.Etcd)
+	})
+}
+
+// leavesCertificateToPerson reports whether a finding is about a damaged or expired certificate that no run replaces.
+func leavesCertificateToPerson(f engine.Finding) bool {
+	return keepsRunsAway(f) || f.Code == codes.CertificateExpired && !ownAdvice(f).HasCommand()
+}
+
+// stepForDamagedMember returns what a person has to do before a run can fix a finding of such a member. No run comes before
+// that if the other members are too few for a quorum.
+func (p *planner) stepForDamagedMember(h Host, f engine.Finding) step {
+	if i := slices.IndexFunc(h.Findings, leavesCertificateToPerson); i >= 0 && !leavesCertificateToPerson(f) {
+		f = h.Findings[i]
+	}
+	members := len(p.namesOf(Host.isEtcdHost))
+	others := members - len(p.namesOf(Host.isMemberThatNobodySignsFor))
+	hasQuorum := 2*others > members || p.apiIsUp() // Members keep their connections when their files are replaced.
+	if hasQuorum {
+		return forPerson(mendMember, ownAdvice(f), h.Name)
+	}
+	return forPerson(removeObstacles, ownAdvice(f), h.Name)
 }

@@ -49,3 +49,20 @@ func TestEtcdHostIsNoMaster(t *testing.T) {
 	require.Equal(t, []string{"routine renew", "routine external-etcd", "person "}, routeOf(masterWithEndpoints(), full), "the masters do not wait for it")
 	require.Equal(t, []string{"repair external-etcd", "routine renew"}, routeOf(masterWithEndpoints(), member("expired", codes.CertificateExpired)))
 }
+
+func TestNoRunBeginsWhileTooManyMembersLackASigner(t *testing.T) {
+	master := masterWithEndpoints()
+	master.Findings = []engine.Finding{finding(codes.CertificateExpired, advice.Run(advice.ExternalEtcd))}
+	member := func(name, state string) Host {
+		h := Host{Name: name, Expiry: &certs.Expiry{EtcdHost: true}}
+		h.Expiry.Certificates = []certs.Certificate{{Name: "etcd-server", State: state, External: true}}
+		if state == "broken" {
+			h.Findings = []engine.Finding{finding(codes.CertificateBroken, advice.Manual("copy the key"))}
+		}
+		return h
+	}
+	e1, e2, e3 := member("e1", "ok"), member("e2", "broken"), member("e3", "broken")
+	require.Equal(t, "person ", routeOf(master, e1, e2, e3)[0])
+	require.Equal(t, "person ", routeOf(master, e1, e2)[0], "half of the members are no quorum")
+	require.Equal(t, []string{"repair external-etcd", "routine renew", "person "}, routeOf(master, e1, e2, member("e3", "ok")))
+}

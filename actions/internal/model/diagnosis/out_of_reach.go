@@ -34,7 +34,7 @@ func markHosts(hosts, known []Host) []Host {
 		if finding, exists := h.unconfirmedChange(known); exists {
 			h.Findings, h.awaitsPerson = slices.Insert(slices.Clone(h.Findings), 0, finding), true
 		}
-		h.awaitsPerson = h.awaitsPerson || slices.ContainsFunc(h.Findings, keepsRunsAway)
+		h.awaitsPerson = h.awaitsPerson || slices.ContainsFunc(h.Findings, keepsRunsAway) || h.isMemberThatNobodySignsFor()
 		h.hasObstacle = slices.ContainsFunc(h.Findings, isObstacle)
 		hosts[i] = h
 	}

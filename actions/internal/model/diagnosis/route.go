@@ -31,6 +31,7 @@ const (
 	startFailed        // A kubelet or a component does not start, although the files of its host are right.
 	maintainEtcdClient // A renewal of the masters would wait for their client certificate for etcd.
 	maintain           // These things are due, and still work.
+	mendMember         // The gates of the other etcd members would wait for it.
 	maintainMembers    // A failure on an etcd host must not keep the masters from being renewed.
 	await              // Something is not running, and no reason is known.
 	byHand
@@ -153,6 +154,8 @@ func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
 		return step{advice.Step{Kind: advice.KindWait, Hosts: []string{h.Name}, Advice: fix}, await}
 	}
 	switch {
+	case h.isMemberThatNobodySignsFor() && (renewsEtcd(fix) || leavesCertificateToPerson(f)):
+		return p.stepForDamagedMember(h, f)
 	case h.awaitsPerson && concernsFilesOfHost(f, fix):
 		return p.stepBeforeRuns(h, f)
 	case !p.caFix.IsZero() && fix == p.caFix:
@@ -224,7 +227,7 @@ func (p *planner) waitsForCAs(run advice.Advice) bool {
 func (p *planner) renewalStep(h Host, renew advice.Advice) step {
 	run := p.renewal(renew)
 	switch {
-	case run.Limit != "" && h.isDown():
+	case run.Limit != "" && h.isDown() && !p.etcdHasExpired(): // Without etcd, that master cannot start.
 		return automatic(repairDownFirst, run)
 	case run.Limit != "": // The masters that are down have findings of their own.
 		run = renew

@@ -27,6 +27,12 @@ func LacksKeyOf(layout kube.Layout, f kube.Found) bool {
 	return f.Renewable && !signsElsewhere && slices.Contains(layout.ExternalCAs, f.CA)
 }
 
+// IsClientOfExternalEtcd reports whether a certificate is the one with which the API server logs in to an external etcd.
+// That of Kubespray or KubeKey does not count, because it has another subject than kubeadm's.
+func IsClientOfExternalEtcd(layout kube.Layout, f kube.Found) bool {
+	return f.Name == catalog.APIToEtcd && layout.Etcd.External && layout.EtcdDir() == ""
+}
+
 // Verdicts are those on all certificates of a host.
 type Verdicts []catalog.Verdict
 
