@@ -11,6 +11,7 @@ import (
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/csr"
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/renew"
@@ -157,9 +158,14 @@ func (a *InstallCerts) onlySigned(ctx context.Context, p engine.Probe, targets [
 			ready = append(ready, t)
 			continue
 		}
+		cure := display.Message("sign %s, save the certificate as %s, and run again", exchange.File(t.Name, ".csr"), exchange.File(t.Name, ".crt"))
+		if t.Name == catalog.APIToEtcd {
+			cure = display.Message("%s; for an external etcd, the playbook external-etcd does this; "+
+				"for that of Kubespray or KubeKey, use the playbook systemd-etcd", cure)
+		}
 		a.findings = append(a.findings, engine.Finding{
 			What:   display.Message("%s %s, and must be signed elsewhere", t.Name, t.Expiry()),
-			Cure:   display.Message("sign %s, save the certificate as %s, and run again", exchange.File(t.Name, ".csr"), exchange.File(t.Name, ".crt")),
+			Cure:   cure,
 			Urgent: t.IsInLastDays(now),
 		})
 	}

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
+	"time"
 
 	"certbook/cmd/internal/clitest"
 	"certbook/lab/kubeadm"
@@ -16,11 +18,16 @@ import (
 )
 
 // TestTrapExternalEtcd checks that renew does not renew the client certificate for an
-// external etcd, and says what to do before it changes anything.
+// external etcd, and says what to do. It changes nothing else before the last ten days.
 func TestTrapExternalEtcd(t *testing.T) {
 	t.Parallel()
 	tree, _ := clitest.WithExternalEtcd(t)
 	m := clitest.Local(t, tree)
+	endIn := func(days int) {
+		own := slices.DeleteFunc(clitest.Renewable(tree), func(name string) bool { return authorityOf(name) == "etcd-ca" })
+		kubeadm.Reissue(t, tree, own, time.Now().AddDate(-1, 0, days), time.Now().AddDate(0, 0, days))
+	}
+	endIn(11)
 	requests := filepath.Join(t.TempDir(), "requests")
 	m.Flags = append(m.Flags, "--set", "exchange="+requests)
 	before := clitest.Snapshot(t, tree)
@@ -29,6 +36,12 @@ func TestTrapExternalEtcd(t *testing.T) {
 	require.Contains(t, stderr, "for an external etcd, the playbook external-etcd does this")
 	require.Equal(t, before, clitest.Snapshot(t, tree))
 	require.FileExists(t, filepath.Join(requests, "localhost", "apiserver-etcd-client.csr"))
+
+	endIn(9)
+	code, stdout, _ := m.Run(t, "run", "renew")
+	require.Equal(t, 3, code)
+	require.Contains(t, stdout, "for an external etcd, the playbook external-etcd does this")
+	require.True(t, clitest.OpenSSLAccepts(t, tree.CertFile("ca"), tree.CertFile("apiserver"), 100))
 }
 
 // TestTrapExternalEtcdPlaybook renews etcd's own certificates on its host, and has the
