@@ -156,14 +156,43 @@ func TestRepairNamesAllBeforeARestartByHand(t *testing.T) {
 	s, config := withSiteConfig(t, -time.Hour, "kube-apiserver", "--encryption-provider-config")
 	nodetest.Put(t, config, "a: [", 0o600)
 	_, stdout, stderr := clitest.Certbook(t, "repair", "--yes", "--set", "restart_all=true", "-i", s.Inventory, "--run-dir", s.Runs)
-	require.Regexp(t, "is not valid YAML.*put a working /etc/site.yaml back.*restart kube-apiserver yourself", stdout+stderr)
+	require.Regexp(t, "(?s)is not valid YAML.*put a working /etc/site.yaml back.*restart kube-apiserver yourself", stdout+stderr)
 }
 
-func TestRepairIsNotRefusedForAStartInput(t *testing.T) {
+func TestRepairRestartsWhatServesNobody(t *testing.T) {
 	t.Parallel()
 	s, config := withSiteConfig(t, -time.Hour, "kube-controller-manager", "--leader-migration-config")
 	require.NoError(t, os.Remove(config))
 	require.Contains(t, s.Ends(0, "repair", "--yes", "--run-dir", s.Runs), "would not start again")
+}
+
+// TestRepairLeavesAWorkingProcessRunning has the sandbox prove by the ages of its processes which ones were restarted.
+func TestRepairLeavesAWorkingProcessRunning(t *testing.T) {
+	t.Parallel()
+	s, config := withSiteConfig(t, 24*time.Hour, "kube-controller-manager", "--leader-migration-config")
+	require.NoError(t, os.Remove(config))
+	repair := []string{"repair", "--yes", "--run-dir", s.Runs}
+	first := s.Ends(3, repair...)
+	require.Contains(t, first, "m3: kube-controller-manager is not restarted")
+	require.Equal(t, 1, strings.Count(first, "==>"), first)
+	require.NotContains(t, first, "has not helped")
+	require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m3", "ca.crt"), s.PKI("m3", "apiserver.crt"), 300))
+	require.Contains(t, s.Ends(3, "check"), "old certificate in use on m3: kube-controller-manager\n")
+
+	flag := regexp.MustCompile(`--set '(restart_anyway=.*?)'`).FindStringSubmatch(first)
+	require.NotNil(t, flag, first)
+	require.Contains(t, s.Ends(0, append(repair, "--set", flag[1])...), "overrules this refusal")
+	s.Ends(0, "check")
+}
+
+// TestRepairLeavesAnAPIServerThatHasRecovered has expired API servers, which reload their new certificates.
+func TestRepairLeavesAnAPIServerThatHasRecovered(t *testing.T) {
+	t.Parallel()
+	s, config := withSiteConfig(t, -time.Hour, "kube-apiserver", "--authorization-config")
+	require.NoError(t, os.Remove(config))
+	repair := s.Ends(3, "repair", "--yes", "--set", "restart_all=true", "--run-dir", s.Runs)
+	require.Contains(t, repair, "m3: kube-apiserver is not restarted")
+	s.Ends(0, "check")
 }
 
 // TestPlanFailsWhereTheRunWould breaks each query of a run in turn.

@@ -28,9 +28,8 @@ type site struct {
 	t   *testing.T
 	dir string
 
-	isRepair bool
-	planned  []engine.Change
-	anyway   any // the value of restart_anyway
+	planned []engine.Change
+	anyway  any // the value of restart_anyway
 }
 
 func newSite(t *testing.T) *site {
@@ -50,7 +49,6 @@ func newSite(t *testing.T) *site {
 func (s *site) RunView() inrun.View { return s }
 
 func (s *site) IsPlan() bool                            { return true }
-func (s *site) IsRepair() bool                          { return s.isRepair }
 func (s *site) SoFar() (time.Duration, []engine.Change) { return 0, s.planned }
 
 func (s *site) Variable(name string) any { return map[string]any{"restart_anyway": s.anyway}[name] }
