@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/etcdhealth"
+	"certbook/actions/internal/hostio/startinputs"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -66,7 +67,8 @@ func (a *verifyEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 		for _, proof := range proofs {
 			note(proof, "")
 		}
-		if file := u.newerCA(ctx, p, layout); problem == "" && a.Process && file != "" {
+		mustBeNew := a.Process && !startinputs.WasRefused(p, u.Unit) // The step that has left it running has reported that.
+		if file := u.newerCA(ctx, p, layout); problem == "" && mustBeNew && file != "" {
 			problem = display.Message("%s was started before %s was written, and still uses the old one", u.Unit, file)
 		}
 		if problem != "" {
