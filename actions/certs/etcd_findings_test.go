@@ -55,9 +55,13 @@ func TestMemberTakesOverTheFindingOfItsEndpoint(t *testing.T) {
 			rep.Hosts["m1"].UncheckedEtcdHosts = map[string]string{"e2": "connection refused"}
 		})
 		require.Empty(t, rep.Hosts["m1"].Findings)
-		fix := rep.Hosts["e1"].Findings[0].Advice
-		require.Equal(t, advice.ExternalEtcd, fix.Playbook)
+		fix := rep.Hosts["e1"].Findings[0].Advised()
 		require.Equal(t, !hasKey, fix.NeedsPerson())
-		require.Equal(t, hasKey, fix.Limit == "!e2")
+		if hasKey {
+			require.Equal(t, advice.ExternalEtcd, fix.Playbook)
+			require.Equal(t, "!e2", fix.Limit)
+		} else {
+			require.Contains(t, fix.String(), "cannot reach e2")
+		}
 	}
 }
