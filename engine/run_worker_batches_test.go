@@ -142,6 +142,7 @@ func TestResumedRunFinishesDrainedWorkersFirst(t *testing.T) {
 			w := newWorld()
 			ctx, kill := context.WithCancel(t.Context())
 			defer kill()
+			w.fail["w01 set a"] = 1 // So the first of the remaining workers is not one of the drained.
 			w.hook["w04 set a"] = func(context.Context) error { kill(); return nil }
 			require.Error(t, w.runner().Run(ctx, test.first.compile(t), engine.Origin{}).Err)
 			clear(w.hook)
@@ -153,7 +154,7 @@ func TestResumedRunFinishesDrainedWorkersFirst(t *testing.T) {
 			w.log = slices.Concat(firstLog, w.log)
 			require.Equal(t, test.wantDrained, mostDrained(w))
 			require.Len(t, w.keys, 23)
-			require.Equal(t, 23, strings.Count(w.did(), "say undrain"))
+			require.Equal(t, strings.Count(w.did(), "say drain"), strings.Count(w.did(), "say undrain"))
 		})
 	}
 }
