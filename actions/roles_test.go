@@ -35,7 +35,7 @@ func TestRoles(t *testing.T) {
 		engine.RoleRenewsKubelet: {"renew-kubelet-server"},
 		engine.RoleUndoesRun:     {"undo-run"},
 	}, byRole)
-	require.Equal(t, []string{"check-expiry", "find-work", "reissue-certs", "rotate-files"}, takeOthers)
+	require.Equal(t, []string{"check-expiry", "find-work", "reissue-certs", "require-kubelet-trust", "rotate-files"}, takeOthers)
 	require.Equal(t, engine.RoleNone, actions.RoleOf("a-plug-in"))
 	require.False(t, actions.TakesOtherCertificates("a-plug-in"))
 }
