@@ -1,6 +1,7 @@
 package ca
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -188,6 +189,15 @@ func TestReadCAs(t *testing.T) {
 	h.Put("/backups/run/dir/ca.crt", slices.Concat(extended, cluster.CertPEM()))
 	h.Delete(pkiDir + "ca.crt")
 	require.Equal(t, string(extended), describeHost(t, "m1", h)[pki.ClusterCA].Spare, "of several copies, the one that ends last")
+
+	h.Put("/backups/run/.certbook-backup", []byte(`{"host": {"id": "2", "inode": "2", "name": "m2"}, "run": "run"}`))
+	h.Handle("sh", func(_ context.Context, c engine.Command) (engine.Output, error) {
+		if c.Purpose == "identify the host" {
+			return engine.Output{Stdout: []byte("1 1 m1\n")}, nil
+		}
+		return engine.Output{}, nil
+	})
+	require.NotEqual(t, string(extended), describeHost(t, "m1", h)[pki.ClusterCA].Spare, "another host has made that backup")
 }
 
 func TestRotationObstacles(t *testing.T) {
