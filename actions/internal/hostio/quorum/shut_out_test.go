@@ -96,7 +96,8 @@ func TestMemberThatRejectsItselfMayRestart(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t)
 	peer := c.Leaf(c.Etcd, "peer")
-	for url, admits := range map[string]bool{servePeersAs(t, peer, c.NewCA("expired")): true, servePeersAs(t, peer, c.Etcd): false} {
+	useless := c.NewCA(c.Etcd.Cert.Subject.CommonName) // As with the expired one, its subject does not tell it apart.
+	for url, admits := range map[string]bool{servePeersAs(t, peer, useless): true, servePeersAs(t, peer, c.Etcd): false} {
 		m1 := c.Master("m1")
 		m1.PutPair(clustertest.PKI+"etcd/peer", peer)
 		m1.Put("/etc/kubernetes/manifests/etcd.yaml", clustertest.Manifest(kube.Etcd, "--listen-peer-urls="+url,
