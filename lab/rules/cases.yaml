@@ -290,6 +290,9 @@ docs/development/failures.md:
   - case: A member was removed from etcd while its host was away, or is a learner.
     tests: [actions/node TestLostMembers]
     sources: [s57]
+  - case: etcdctl fails, or a member accepts no connection.
+    tests: [actions/internal/hostio/quorum TestAllSourcesAgree]
+    sources: []
 
   # Workers
   - case: A node asks for the certificate of another node.
