@@ -24,7 +24,8 @@ func TestExternalEtcd(t *testing.T) {
 	require.NoError(t, lab.ExpireAll(t.Context(), 24*time.Hour))
 	before := pkiFiles(t)
 
-	refused := play(t, "--set", "exchange="+t.TempDir(), "--set", dueElsewhere)
+	// Without names, the run would renew the other certificates, which are in their last days.
+	refused := play(t, "--set", "exchange="+t.TempDir(), "--set", dueElsewhere, "--set", "names=[apiserver-etcd-client]")
 	require.Equal(t, 3, refused.code, refused.stderr)
 	require.Contains(t, refused.stderr, "the playbook external-etcd does this")
 	require.Equal(t, before, pkiFiles(t))
