@@ -108,7 +108,21 @@ func (f *foresight) mayAct(ctx context.Context, s *stepRun) bool {
 		return !failsInItsTurn
 	}
 	result := f.result(s)
-	return result.status != StatusSkipped && (len(result.changes) > 0 || !nothingChangesBefore)
+	if result.status == StatusSkipped {
+		return f.dependsOnCommand(s)
+	}
+	return len(result.changes) > 0 || !nothingChangesBefore
+}
+
+// dependsOnCommand reports whether the condition of a later step reads the result of a command that is yet to run.
+func (f *foresight) dependsOnCommand(s *stepRun) bool {
+	when := s.bound().when
+	if heldBack, _ := s.heldBack(); heldBack != "" || when == nil {
+		return false
+	}
+	return slices.ContainsFunc(f.later, func(other *stepRun) bool {
+		return other.step.isCommand() && slices.Contains(when.Steps, other.step.documentID) && len(f.result(other).changes) > 0
+	})
 }
 
 // checkRoot is the check before Apply. It catches what nothing has foreseen, such as a restart after a failure.

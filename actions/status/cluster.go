@@ -11,7 +11,6 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
-	"certbook/engine/system"
 	"certbook/internal/procedure"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -94,13 +93,8 @@ func newCluster(in *engine.Invocation, now time.Time) Cluster {
 func (c *Cluster) Fail(reason string) { c.Outcome, c.Error = engine.OutcomeUnchanged, reason }
 
 // Name returns what people call the cluster: its name, its inventory, or the name of this machine.
-// A copy that was given with --root is named with that flag.
 func (c Cluster) Name() string {
-	name := cmp.Or(c.Given, c.Inventory, c.Machine, "this machine")
-	if system.RootOutsideSandbox(c.Root) != "" {
-		name += " (--root " + c.Root + ")"
-	}
-	return display.Line(name)
+	return display.Line(cmp.Or(c.Given, c.Inventory, c.Machine, "this machine"))
 }
 
 // onlyWaits reports whether the last run or check has stopped because somebody else has to act, which is no failure.

@@ -7,6 +7,7 @@ import (
 	"certbook/actions/status/internal/identity"
 	"certbook/engine/history"
 	"certbook/engine/system"
+	"certbook/schema/display"
 )
 
 // A copy of a master has the keys and the node name of the real one, so only its root directory tells them apart.
@@ -29,6 +30,14 @@ func (c Cluster) roots(masters []identity.Master) (roots []string) {
 
 // isBelowRoot reports whether the record is about files below a root directory that is no sandbox.
 func (c Cluster) isBelowRoot() bool { return c.evidence().IsBelowRoot() }
+
+// nameWithRoot is Name for a list, in which a copy of this machine may stand beside the machine itself.
+func (c Cluster) nameWithRoot() string {
+	if system.RootOutsideSandbox(c.Root) == "" {
+		return c.Name()
+	}
+	return c.Name() + " (--root " + display.Line(c.Root) + ")"
+}
 
 // withRootOf returns the keys that have the same --root as another one. Releases up to 0.15.0 have stored the keys of
 // a copy and of its real cluster in one record.

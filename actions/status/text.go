@@ -183,7 +183,7 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 }
 
 func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
-	fmt.Fprintf(w, "\n%s\n", c.Name())
+	fmt.Fprintf(w, "\n%s\n", c.nameWithRoot())
 	line := func(name, text string) {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(name, 13), display.Wrap(display.Line(text), width, 16))
 	}
