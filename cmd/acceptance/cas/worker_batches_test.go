@@ -24,7 +24,7 @@ func TestHookMakesWorkersTakeTurns(t *testing.T) {
 		trees[name] = clitest.Worker(t, m1, name, end)
 	}
 	for playbook, withoutProcesses := range map[string]string{
-		"kubelets":  "steps: [{id: api, off: nothing runs here}, {id: kubelet, off: likewise}, {id: heard, off: likewise}]",
+		"kubelets":  "steps: [{id: api, off: nothing runs here}, {id: kubelet, off: likewise}, {id: heard, off: likewise}, {id: worker_server, off: likewise}]",
 		"extend-ca": "vars: {restart: none, verify_served: false}",
 	} {
 		t.Run(playbook, func(t *testing.T) {

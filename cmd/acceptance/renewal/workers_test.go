@@ -57,7 +57,7 @@ groups: {masters: {hosts: [m1]}, workers: {hosts: [w1, w2, w3]}}
 	run := func(limit string) (int, string) {
 		t.Helper()
 		args := []string{"run", "kubelets", "--yes", "--limit", limit, "--run-dir", filepath.Join(dir, "runs"), "-i", inventory, "--set", "exchange=" + exchange}
-		code, stdout, stderr := clitest.Certbook(t, append(args, clitest.Overlay(t, "- {id: api, off: nothing runs here}\n- {id: kubelet, off: likewise}\n- {id: heard, off: likewise}\n")...)...)
+		code, stdout, stderr := clitest.Certbook(t, append(args, clitest.Overlay(t, "- {id: api, off: nothing runs here}\n- {id: kubelet, off: likewise}\n- {id: heard, off: likewise}\n- {id: worker_server, off: likewise}\n")...)...)
 		return code, stdout + stderr
 	}
 	wasMaster, wasWell, wasLost := clitest.Snapshot(t, master), clitest.Snapshot(t, well), lost.Certificate(t, "kubelet.conf")
