@@ -39,18 +39,18 @@ func (x *execution) divideWorkers(ctx context.Context, p *PlannedPlay) []string 
 		takesTurns[h.name] = answer
 	})
 
-	var together, halfDone, untouched []string
+	var together, drained, waiting []string
 	for _, name := range p.Hosts() {
 		switch {
 		case !takesTurns[name]:
 			together = append(together, name)
-		case x.isHalfDone(name, *p): // It may still be drained, so it comes before any other is.
-			halfDone = append(halfDone, name)
+		case x.plan.past.play(name, p.Name).OwesFinally: // It may still be drained, so it comes before any other is.
+			drained = append(drained, name)
 		default:
-			untouched = append(untouched, name)
+			waiting = append(waiting, name)
 		}
 	}
-	workers := slices.Concat(halfDone, untouched)
+	workers := slices.Concat(drained, waiting)
 	if len(workers) == 0 {
 		return nil
 	}

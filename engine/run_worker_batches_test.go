@@ -115,7 +115,7 @@ func TestWorkersWithHooksTakeTurns(t *testing.T) {
 			rep := w.runner().Run(t.Context(), test.cluster.compile(t), engine.Origin{})
 			require.NoError(t, rep.Err)
 			require.Equal(t, test.wantSizes, batchSizes(rep))
-			require.Equal(t, test.wantDrained, mostDrained(w))
+			require.Equal(t, test.wantDrained, mostDrained(w), w.did())
 			require.Len(t, w.keys, 23)
 		})
 	}
@@ -133,18 +133,22 @@ func TestOnlyAFailedCleanupEndsTheTurns(t *testing.T) {
 func TestResumedRunFinishesDrainedWorkersFirst(t *testing.T) {
 	for name, test := range map[string]struct {
 		first       drainedCluster
+		killAt      string
 		wantDrained int
 	}{
-		"the first attempt took turns":      {drainedCluster{when: "true"}, 2},
-		"the first attempt has drained all": {drainedCluster{when: "true", overlayKeys: "plays: [{name: nodes, serial: all}]"}, 21},
+		"the first attempt took turns":      {drainedCluster{when: "true"}, "w04 set a", 2},
+		"it was killed among the hooks":     {drainedCluster{when: "true"}, "w04 say tell", 2},
+		"the first attempt has drained all": {drainedCluster{when: "true", overlayKeys: "plays: [{name: nodes, serial: all}]"}, "w04 set a", 21},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld()
 			ctx, kill := context.WithCancel(t.Context())
 			defer kill()
 			w.fail["w01 set a"] = 1 // So the first of the remaining workers is not one of the drained.
-			w.hook["w04 set a"] = func(context.Context) error { kill(); return nil }
-			require.Error(t, w.runner().Run(ctx, test.first.compile(t), engine.Origin{}).Err)
+			w.hook[test.killAt] = func(context.Context) error { kill(); return nil }
+			runner := w.runner()
+			runner.Forks = 1 // So w05 is never ahead of w04.
+			require.Error(t, runner.Run(ctx, test.first.compile(t), engine.Origin{}).Err)
 			clear(w.hook)
 			clear(w.locks)
 			firstLog := w.log
@@ -152,7 +156,7 @@ func TestResumedRunFinishesDrainedWorkersFirst(t *testing.T) {
 			rest := drainedCluster{when: "true"}.compile(t).Remaining(w.past(t, &engine.Past{}))
 			require.NoError(t, w.runner().Run(t.Context(), rest, engine.Origin{}).Err)
 			w.log = slices.Concat(firstLog, w.log)
-			require.Equal(t, test.wantDrained, mostDrained(w))
+			require.Equal(t, test.wantDrained, mostDrained(w), w.did())
 			require.Len(t, w.keys, 23)
 			require.Equal(t, strings.Count(w.did(), "say drain"), strings.Count(w.did(), "say undrain"))
 		})
