@@ -125,7 +125,7 @@ func TestTrapUnchangedKeys(t *testing.T) {
 	}{
 		"renew":   {fresh, []string{"renew", "--set", "force=true"}},
 		"seed":    {fresh, []string{"seed"}},
-		"recover": {ended, append([]string{"recover"}, clitest.Overlay(t, "- {id: kubelet, off: nothing runs here}\n- {id: etcd, off: likewise}\n- {id: restart, off: likewise}\n- {id: healthy, off: likewise}\n- {id: verify, off: likewise}\n")...)},
+		"recover": {ended, append([]string{"recover"}, clitest.Overlay(t, "- {id: kubelet, off: nothing runs here}\n- {id: kubelet_server, off: likewise}\n- {id: etcd, off: likewise}\n- {id: restart, off: likewise}\n- {id: healthy, off: likewise}\n- {id: verify, off: likewise}\n")...)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := clitest.Local(t, c.tree.Copy(t))

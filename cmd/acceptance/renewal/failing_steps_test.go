@@ -141,7 +141,7 @@ func TestFailureAnywhere(t *testing.T) {
 		kubeadm.Reissue(t, tree, clitest.Renewable(tree), time.Now().Add(-48*time.Hour), time.Now().Add(-time.Hour))
 		ended = append(ended, tree)
 	}
-	nothingRuns := clitest.Overlay(t, "- {id: kubelet, off: nothing runs here}\n- {id: etcd, off: likewise}\n- {id: restart, off: likewise}\n- {id: healthy, off: likewise}\n- {id: verify, off: likewise}\n")
+	nothingRuns := clitest.Overlay(t, "- {id: kubelet, off: nothing runs here}\n- {id: kubelet_server, off: likewise}\n- {id: etcd, off: likewise}\n- {id: restart, off: likewise}\n- {id: healthy, off: likewise}\n- {id: verify, off: likewise}\n")
 	for _, c := range []struct {
 		playbook string
 		trees    []kubeadm.Tree
