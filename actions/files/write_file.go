@@ -46,6 +46,7 @@ users out.`,
 }
 
 var (
+	_ contract.Describer               = (*WriteFile)(nil)
 	_ engine.Restarter                 = (*WriteFile)(nil)
 	_ engine.Restorer                  = (*WriteFile)(nil)
 	_ engine.Reverter                  = (*WriteFile)(nil)

@@ -90,6 +90,7 @@ that someone has replaced), nothing is changed.`,
 }
 
 var (
+	_ contract.Describer  = (*RenewKubeletServer)(nil)
 	_ engine.Restarter    = (*RenewKubeletServer)(nil)
 	_ engine.Restorer     = (*RenewKubeletServer)(nil)
 	_ engine.Reverter     = (*RenewKubeletServer)(nil)

@@ -107,6 +107,7 @@ var byLine = map[string]string{
 	"actions/internal/hostio/issue/possession.go SignWithKeyOf":   "signatures in base64",
 	"actions/internal/steps/othercerts/shared_key.go readCertsIn": "find leaves out names with a newline",
 	"actions/object/record.go readRecord":                         "three fixed words, and numbers in a directory of root's",
+	"actions/internal/hostio/backups/identity.go parseIdentity":   "a hash, a number, and a name without spaces",
 	"actions/gate/obstacles.go obstacles":                         "numbers, and command lines without newlines",
 	"actions/gate/preflight.go judge":                             "numbers, and paths of root's",
 	"actions/restart/restart_service.go notFound":                 "names of units",

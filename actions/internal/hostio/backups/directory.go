@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"path"
 	"slices"
 	"strconv"
 
 	"certbook/actions/internal/hostio/record"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // This file chooses the directory for the backups of one host in one run.
@@ -73,7 +73,7 @@ func Claim(ctx context.Context, h engine.Host, dest, run string) (string, error)
 			return dir, err
 		}
 	}
-	return "", fmt.Errorf("%s: other hosts have all directories for the run %s; choose another directory", dest, run)
+	return "", display.Errorf("%s: other hosts have all directories for the run %s; choose another directory", dest, run)
 }
 
 // candidate returns the directory that a host takes if n others are taken: RUN, RUN@HOST, RUN@HOST-2, and so on.

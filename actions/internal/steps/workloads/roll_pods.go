@@ -59,9 +59,10 @@ budget forbids.`,
 }
 
 var (
-	_ engine.Applier   = (*rollPods)(nil)
-	_ engine.Restarter = (*rollPods)(nil)
-	_ engine.Validator = (*rollPods)(nil)
+	_ engine.Applier     = (*rollPods)(nil)
+	_ contract.Describer = (*rollPods)(nil)
+	_ engine.Restarter   = (*rollPods)(nil)
+	_ engine.Validator   = (*rollPods)(nil)
 )
 
 // olderThan returns the time of the change if a pod may still use the CA or the token from before it.
