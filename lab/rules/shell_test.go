@@ -105,7 +105,7 @@ var byLine = map[string]string{
 	"actions/internal/hostio/startinputs/unit.go readLoadedUnit":  "properties of a unit, and flags without newlines",
 	"actions/restart/service_dependents.go runningDependents":     "names of units",
 	"actions/internal/hostio/issue/possession.go SignWithKeyOf":   "signatures in base64",
-	"actions/internal/steps/othercerts/shared_key.go readCertsIn": "find leaves out names with a newline",
+	"actions/internal/steps/othercerts/neighbors.go findFiles":    "a piece of a name stays in its directory; if it cannot be read, the key is kept",
 	"actions/object/record.go readRecord":                         "three fixed words, and numbers in a directory of root's",
 	"actions/internal/hostio/backups/identity.go parseIdentity":   "a hash, a number, and a name without spaces",
 	"actions/gate/obstacles.go obstacles":                         "numbers, and command lines without newlines",
