@@ -36,6 +36,12 @@ func createIdentity(ctx context.Context, h engine.Host) (identity, error) {
 	return parseIdentity(h.Exec(ctx, script))
 }
 
+// isPrivate reports whether a directory is on the same mount as idFile, and so is no network directory.
+func isPrivate(ctx context.Context, p engine.Probe, dir string) (bool, error) {
+	out, err := p.Query(ctx, engine.Script("find the mount of "+dir, isPrivateScript, p.Path("/"), p.Path(engine.LockDir), p.Path(dir)))
+	return strings.TrimSpace(string(out.Stdout)) == "yes", err
+}
+
 func parseIdentity(out engine.Output, err error) (identity, error) {
 	if err != nil {
 		return identity{}, err

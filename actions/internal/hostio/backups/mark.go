@@ -49,7 +49,14 @@ func MarksAmong(ctx context.Context, p engine.Probe, files []engine.File) (marks
 				return nil, err
 			}
 		}
-		marks = append(marks, parseMark(f, self))
+		mark := parseMark(f, self)
+		if mark.IsOfNamesake { // On its own disk, that was this host before it got other hardware, or lost its ID.
+			if mark.IsOwn, err = isPrivate(ctx, p, mark.Dir); err != nil {
+				return nil, err
+			}
+			mark.IsForeign, mark.IsOfNamesake = !mark.IsOwn, !mark.IsOwn
+		}
+		marks = append(marks, mark)
 	}
 	return marks, nil
 }

@@ -32,3 +32,27 @@ func TestWithoutForeign(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, usable, files)
 }
+
+func TestHostWithAnotherIDKeepsItsOwnDirectory(t *testing.T) {
+	for name, tt := range map[string]struct {
+		file, text string
+		isOwn      bool
+	}{
+		"other hardware": {"/sys/class/dmi/id/product_uuid", "1234", true},
+		"lost ID":        {"/etc/hostname", "m1", true},
+		"another host, to which the directory is exported": {"/etc/hostname", "m2", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, at := nodetest.TempHost(t)
+			nodetest.Put(t, at("/etc/hostname"), "m1", 0o600)
+			_, err := Claim(t.Context(), h, "/var/backups", "1")
+			require.NoError(t, err)
+
+			require.NoError(t, os.RemoveAll(at(engine.LockDir)))
+			nodetest.Put(t, at(tt.file), tt.text, 0o600)
+			_, isOwn, err := Find(t.Context(), h, "/var/backups", "1")
+			require.NoError(t, err)
+			require.Equal(t, tt.isOwn, isOwn)
+		})
+	}
+}
