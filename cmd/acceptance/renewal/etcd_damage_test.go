@@ -33,20 +33,20 @@ func (s splitSandbox) signAgain(host, name string, ca kubetest.Signer, groups ..
 	nodetest.Put(s.T, s.PKI(host, name+".crt"), string(kubetest.Sign(s.T, old.Cert, &ca, old.Key).PEM()), 0o644)
 }
 
-// copyFiles copies files below /etc/kubernetes from one host to another.
-func (s splitSandbox) copyFiles(from, to string, files ...string) {
+// copyToM2 copies files below /etc/kubernetes from another host to m2.
+func (s splitSandbox) copyToM2(from string, files ...string) {
 	s.Helper()
 	for _, file := range files {
 		text := nodetest.Text(s.T, filepath.Join(s.Dir, from, "etc/kubernetes", file))
-		nodetest.Put(s.T, filepath.Join(s.Dir, to, "etc/kubernetes", file), text, 0o600)
+		nodetest.Put(s.T, filepath.Join(s.Dir, "m2", "etc/kubernetes", file), text, 0o600)
 	}
 }
 
-// playbookFor writes a playbook with one step for a host, and returns its path.
-func (s splitSandbox) playbookFor(host, step string) string {
+// playbookForM2 writes a playbook with one step for m2, and returns its path.
+func (s splitSandbox) playbookForM2(step string) string {
 	s.Helper()
 	file := filepath.Join(s.Dir, "own.yaml")
-	nodetest.Put(s.T, file, "{version: 1, name: own, plays: [{name: own, hosts: "+host+", steps: [{id: own, "+step+"}]}]}", 0o600)
+	nodetest.Put(s.T, file, "{version: 1, name: own, plays: [{name: own, hosts: m2, steps: [{id: own, "+step+"}]}]}", 0o600)
 	return file
 }
 
@@ -120,14 +120,14 @@ func TestMemberWithWrongCertificatesNeedsTheCAKeyOnce(t *testing.T) {
 	repair := []string{"repair", "--yes", "--limit", "masters,etcd"} // The master shows no reason to look at the members.
 	for _, damage := range []func(){
 		func() { s.remove("m2", "etc/kubernetes/pki/etcd/server.crt") },
-		func() { s.copyFiles("m3", "m2", "pki/etcd/peer.crt") },
+		func() { s.copyToM2("m3", "pki/etcd/peer.crt") },
 	} {
 		damage()
 		before := s.KubernetesFiles()
 		require.Contains(t, s.ends(3, repair...), "on m2: copy /etc/kubernetes/pki/etcd/ca.key there from m3")
 		require.Equal(t, before, s.KubernetesFiles())
 
-		s.copyFiles("m3", "m2", "pki/etcd/ca.key")
+		s.copyToM2("m3", "pki/etcd/ca.key")
 		s.ends(0, "run", "external-etcd", "--yes")
 		s.remove("m2", "etc/kubernetes/pki/etcd/ca.key")
 		s.ends(0, "check", "--limit", "masters,etcd")
@@ -141,7 +141,7 @@ func TestUnreachableMemberWithTheCAKeyIsNamed(t *testing.T) {
 	s.cutOff("m3")
 	require.Contains(t, s.ends(4, "repair", "--yes"), "cannot reach m3, and no other member has the key of etcd's CA")
 
-	failure := s.ends(1, "run", s.playbookFor("m2", "action: renew-certs"), "--yes")
+	failure := s.ends(1, "run", s.playbookForM2("action: renew-certs"), "--yes")
 	require.Contains(t, failure, "m3 cannot be reached")
 	require.NotContains(t, failure, "add the member")
 }
@@ -153,7 +153,7 @@ func TestMemberIsOnlySignedForWithTheKeyOfEtcd(t *testing.T) {
 	nodetest.Put(t, s.PKI("m2", "etcd/ca.crt"), nodetest.Text(t, s.PKI("m1", "ca.crt")), 0o644)
 	s.signAgain("m2", "etcd/server", s.pair("m1", "ca"))
 	before := s.KubernetesFiles()
-	renewal := s.playbookFor("m2", "action: renew-certs, with: {names: [etcd-server]}")
+	renewal := s.playbookForM2("action: renew-certs, with: {names: [etcd-server]}")
 	require.Contains(t, s.ends(1, "run", renewal, "--yes"), "has the key of etcd's CA")
 	require.Equal(t, before, s.KubernetesFiles())
 }
@@ -161,23 +161,23 @@ func TestMemberIsOnlySignedForWithTheKeyOfEtcd(t *testing.T) {
 func TestEtcdHostGetsNoCertificateOfAMaster(t *testing.T) {
 	t.Parallel()
 	s := newSplitSandbox(t, 300*nodetest.Day)
-	s.copyFiles("m1", "m2", "manifests/kube-apiserver.yaml", "pki/ca.crt", "pki/front-proxy-ca.crt", "scheduler.conf")
+	s.copyToM2("m1", "manifests/kube-apiserver.yaml", "pki/ca.crt", "pki/front-proxy-ca.crt", "scheduler.conf")
 	for _, withKeyOfEtcd := range []bool{false, true} {
 		if withKeyOfEtcd { // The host then needs no other member, so the rules for those do not apply.
-			s.copyFiles("m3", "m2", "pki/etcd/ca.key")
+			s.copyToM2("m3", "pki/etcd/ca.key")
 		}
 		before := s.KubernetesFiles()
 		for _, step := range []string{
 			"action: renew-certs, with: {names: [admin.conf, apiserver, front-proxy-client], missing: generate}",
 			"action: gen-kubeconfig, with: {name: kubelet}",
 		} {
-			s.ends(1, "run", s.playbookFor("m2", step), "--yes")
+			s.ends(1, "run", s.playbookForM2(step), "--yes")
 			require.Equal(t, before, s.KubernetesFiles(), step)
 		}
 	}
 
 	// The same files get their certificates once the inventory calls the host a master.
 	s.setGroups("masters: {hosts: [m1, m2]}, etcd: {hosts: [m2, m3]}")
-	s.ends(0, "run", s.playbookFor("m2", "action: renew-certs, with: {names: [admin.conf], missing: generate}"), "--yes")
+	s.ends(0, "run", s.playbookForM2("action: renew-certs, with: {names: [admin.conf], missing: generate}"), "--yes")
 	require.FileExists(t, filepath.Join(s.Dir, "m2/etc/kubernetes/admin.conf"))
 }
