@@ -95,6 +95,9 @@ func (l List) Examine(ctx context.Context, p engine.Probe, look Look) ([]*Certif
 		if err := refuseSharedKeys(ctx, p, certs, keys, look); err != nil {
 			return nil, err
 		}
+		if err := refuseKeptKeys(ctx, p, certs); err != nil {
+			return nil, err
+		}
 	}
 	return certs, ctx.Err()
 }
@@ -288,7 +291,7 @@ func (c *Certificate) checkSigning(ctx context.Context, hosts *cluster, look Loo
 	if err == nil {
 		err = c.planCopy(ctx, hosts, look)
 	}
-	if err == nil {
+	if err == nil && c.isDue(look) {
 		err = c.checkExtensions()
 	}
 	if err != nil {

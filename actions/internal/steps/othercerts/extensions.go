@@ -32,7 +32,7 @@ var uncopied = []string{
 }
 
 // unrenewable has the extensions that limit or protect a certificate, and whose copy would be wrong, because they
-// depend on its dates or its signature.
+// depend on its dates or its signature. An external CA adds them by itself.
 var unrenewable = map[string]string{
 	"2.5.29.16": "privateKeyUsagePeriod",
 	"2.5.29.74": "altSignatureValue",
@@ -45,7 +45,7 @@ func copiedExtensions(old *x509.Certificate) (copied []pkix.Extension) {
 		if id == basicConstraints {
 			extension.Value = []byte{0x30, 0} // This empty sequence means CA:FALSE.
 		}
-		if !slices.Contains(uncopied, id) {
+		if !slices.Contains(uncopied, id) && unrenewable[id] == "" {
 			copied = append(copied, extension)
 		}
 	}
@@ -61,7 +61,7 @@ func (c *Certificate) checkExtensions() error {
 		return cannotKeep("keyCertSign")
 	}
 	for _, extension := range c.Leaf().Extensions {
-		if name, found := unrenewable[extension.Id.String()]; found {
+		if name, found := unrenewable[extension.Id.String()]; found && !c.entry.External {
 			return cannotKeep(name)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"certbook/actions/kube/kubetest"
 	"certbook/actions/node/nodetest"
+	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
 )
@@ -145,4 +146,30 @@ func TestAKeyKeepsItsPlaceInTheFile(t *testing.T) {
 		require.NotContains(t, text, string(old.PEM()))
 		require.Equal(t, isKeyFirst, strings.Index(text, "PRIVATE KEY") < strings.Index(text, "CERTIFICATE"))
 	}
+}
+
+func TestWhatCannotBeKeptIsOnlyReportedOnceItIsDue(t *testing.T) {
+	s := newSite(t)
+	s.issueWithOpenssl(t, "keyUsage = digitalSignature, keyCertSign\n")
+	step := s.stepFor(t, entryIn("/etc/web"))
+	step.Before = schema.Duration(day)
+	plan, err := step.Check(t.Context(), s.lb)
+	require.NoError(t, err)
+	require.Empty(t, plan.Findings)
+
+	step.Force = true
+	plan, err = step.Check(t.Context(), s.lb)
+	require.NoError(t, err)
+	require.Len(t, plan.Findings, 1)
+	require.Empty(t, plan.Changes)
+}
+
+func TestPrivateKeyUsagePeriodIsLeftToAnExternalCA(t *testing.T) {
+	s := newSite(t)
+	s.issueWithOpenssl(t, plainExtensions+"2.5.29.16 = DER:3000\n")
+	nodetest.RunStep(t, s.stepFor(t, externalEntry), s.lb)
+	s.shell(t, `openssl req -in exchange/*.csr -noout -text >request; grep web.example request; ! grep 'Usage Period' request`)
+	s.answer(t, "90")
+	require.Empty(t, nodetest.RunStep(t, s.stepFor(t, externalEntry), s.lb).Findings)
+	s.shell(t, "cmp exchange/answer.crt web/tls.crt")
 }

@@ -23,7 +23,8 @@ import (
 // neighbors is what the directories of a certificate and its key contain.
 type neighbors struct {
 	mayUseKey  bool     // Another file has a certificate for the key, or the search was not complete.
-	unlisted   []string // These files have such a certificate, and no renewal replaces it.
+	sharing    []string // These files have such a certificate.
+	unlisted   []string // No renewal replaces these among them.
 	unsearched []string // These directories are too large to search, or cannot be read.
 }
 
@@ -50,7 +51,7 @@ func (c *Certificate) findNeighbors(ctx context.Context, p engine.Probe, listed 
 	if len(withKey) == 0 {
 		return ctx.Err()
 	}
-	return c.neighbors.add(ctx, p, withKey, listed)
+	return c.addNeighbors(ctx, p, withKey, listed)
 }
 
 // directories returns those of the certificate and its key, and of the targets of their links. Entries with the same
@@ -71,14 +72,14 @@ func (c *Certificate) directories(ctx context.Context, p engine.Probe, listed []
 	return slices.Sorted(maps.Keys(dirs)), err
 }
 
-// add notes some files that have a certificate for the key. A listed file and a symbolic link to it do not count.
-// A hard link to a listed file is renewed with it, but it needs the key, which may not be linked in the same way.
-func (n *neighbors) add(ctx context.Context, p engine.Probe, names []string, listed []*Certificate) error {
+// addNeighbors notes some files that have a certificate for the key. A listed file and a symbolic link to it do not count.
+// A hard link to a listed file is renewed with it, but it needs the old key unless that is linked in the same way.
+func (c *Certificate) addNeighbors(ctx context.Context, p engine.Probe, names []string, listed []*Certificate) error {
 	var listedPaths []string
-	for _, c := range listed {
-		listedPaths = append(listedPaths, c.Path)
+	for _, other := range listed {
+		listedPaths = append(listedPaths, other.Path)
 	}
-	targets, err := readTargets(ctx, p, slices.Concat(names, listedPaths))
+	targets, err := readTargets(ctx, p, slices.Concat(names, listedPaths, []string{c.KeyPath}))
 	if err != nil {
 		return err
 	}
@@ -91,15 +92,17 @@ func (n *neighbors) add(ctx context.Context, p engine.Probe, names []string, lis
 		}
 	}
 	isReported := map[string]bool{} // by inode
+	isKeyLinkedAlike := targets[c.KeyPath].Inode.Links == targets[c.Path].Inode.Links
 	for _, name := range names {
-		if isListedFile[targets[name].Path] {
+		inode := inodeOf(targets[name])
+		if isListedFile[targets[name].Path] || isKeyLinkedAlike && inode == inodeOf(targets[c.Path]) {
 			continue
 		}
-		n.mayUseKey = true
-		inode := inodeOf(targets[name])
+		c.neighbors.mayUseKey = true
+		c.neighbors.sharing = append(c.neighbors.sharing, name)
 		if !isListedInode[inode] && !isReported[inode] {
 			isReported[inode] = true
-			n.unlisted = append(n.unlisted, name)
+			c.neighbors.unlisted = append(c.neighbors.unlisted, name)
 		}
 	}
 	return nil
@@ -188,8 +191,7 @@ func hasCertificateFor(text, key []byte) bool {
 func (c *Certificate) reportNeighbors(keepsKey bool) (findings []engine.Finding) {
 	for _, name := range c.neighbors.unlisted {
 		what := display.Message("%s is not renewed, because no entry lists it; it shares its key with %s, so that key is kept", name, c.Path)
-		cure := display.Message("if it is a copy, replace it by a symbolic link to %s; if nothing uses it, remove it; "+
-			"otherwise give it a copy of the key, and an entry in other_certificates", c.Path)
+		cure := c.cureForNeighbor()
 		if !keepsKey { // The request was made before this file was known.
 			what = display.Message("%s does not match the new key in %s, for which the external CA has signed", name, c.KeyPath)
 			cure = display.Message("if a service uses it, replace it by the new certificate in %s", c.Path)
@@ -197,6 +199,30 @@ func (c *Certificate) reportNeighbors(keepsKey bool) (findings []engine.Finding)
 		findings = append(findings, engine.Finding{What: what, Cure: cure})
 	}
 	return findings
+}
+
+// cureForNeighbor says how another certificate stops using the key of c.
+func (c *Certificate) cureForNeighbor() string {
+	return display.Message("if it is a copy, replace it by a symbolic link to %s; if nothing uses it, remove it; "+
+		"otherwise give it a copy of the key, and an entry in other_certificates", c.Path)
+}
+
+// refuseKeptKeys gives a problem to each certificate that a rotation would have to sign for its old key. That key may
+// have leaked, and only another rotation could revoke the new certificate.
+func refuseKeptKeys(ctx context.Context, p engine.Probe, certs []*Certificate) error {
+	for _, c := range certs {
+		if c.rotation == nil || c.Problem != nil {
+			continue
+		}
+		if err := c.findNeighbors(ctx, p, certs); err != nil {
+			return err
+		}
+		if len(c.neighbors.sharing) > 0 {
+			why := display.Message("a rotation gives it a new key, but its key is also used by %s", record.Names(c.neighbors.sharing))
+			c.Problem = &engine.Finding{What: display.Message("%s cannot be renewed: %s", c.Path, why), Cure: c.cureForNeighbor()}
+		}
+	}
+	return nil
 }
 
 // warnOfUnsearched says why a certificate keeps its key although no other one is known to use it.

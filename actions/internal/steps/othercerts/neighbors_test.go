@@ -33,6 +33,7 @@ func TestKeyIsKeptForNeighbors(t *testing.T) {
 		"a symbolic link":            {prepare: "ln -s tls.crt web/link"},
 		"a request":                  {prepare: "openssl req -new -key old.key -subj /CN=web -out web/tls.csr"},
 		"a hard link":                {prepare: "ln web/tls.crt web/link", keepsKey: true},
+		"hard links to both files":   {prepare: "ln web/tls.crt web/link; ln web/tls.key web/link.key"},
 		"a copy, and a link to that": {prepare: "cp old.crt web/cert.pem; ln -s cert.pem web/link", keepsKey: true, reported: "web/cert.pem"},
 		"the end of a long bundle":   {prepare: bundle + "cat bundle old.crt >web/.all", keepsKey: true, reported: "web/.all"},
 		"DER":                        {prepare: "openssl x509 -in old.crt -outform DER -out web/tls.der", keepsKey: true, reported: "web/tls.der"},

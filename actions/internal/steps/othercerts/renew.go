@@ -66,7 +66,8 @@ CA signs on the host that has its key. For an external CA the step writes a CSR,
 installs the certificate on a later run. The old files are saved for a rollback.
 
 The key is kept if an unlisted certificate beside it uses that key; that certificate is
-a finding. The key is also kept if its directory is too large to search.
+a finding, and keeps a rotation from signing. The key is also kept if its directory is
+too large to search.
 
 Then each unit or container is reloaded once, and its port must serve the new
 certificate. After a rollback it is reloaded again.
@@ -151,7 +152,7 @@ func (a *renewOthers) findWork(ctx context.Context, p engine.Probe) (w work, err
 		}
 	}
 	for _, c := range w.due {
-		if c.entry.External { // readExchange has found its neighbors.
+		if c.entry.External || c.rotation != nil { // readExchange or Examine has found its neighbors.
 			continue
 		}
 		if err := c.findNeighbors(ctx, p, certs); err != nil {
