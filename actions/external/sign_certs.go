@@ -158,9 +158,6 @@ func (w *waiting) judge(ca []*x509.Certificate, nodes pki.Nodes) (isSigned bool,
 			return false, &refusal{err}
 		}
 	}
-	if err == nil && kube.HasGroupsOfSite(w.name, req.Subject) {
-		err = w.checkGroups(req, ca)
-	}
 	if err != nil {
 		return false, err
 	}
@@ -169,6 +166,9 @@ func (w *waiting) judge(ca []*x509.Certificate, nodes pki.Nodes) (isSigned bool,
 		return false, err
 	}
 	signed, err := returned.To(w.name, req.RawSubjectPublicKeyInfo)
+	if err == nil && len(signed) == 0 && kube.HasGroupsOfSite(w.name, req.Subject) {
+		err = w.checkGroups(req, ca)
+	}
 	return len(signed) > 0, err
 }
 

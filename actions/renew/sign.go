@@ -52,6 +52,9 @@ func (a *RenewCerts) findRemoteSigners(ctx context.Context, p engine.Probe, layo
 		a.findSignerOfLostClient(ctx, p, layout, found)
 	}
 	for _, caName := range layout.ExternalCAs {
+		if inrun.IsEtcdHost(p) && caName != pki.EtcdCA { // Even as a worker, it gets no certificate of a master.
+			continue
+		}
 		needsSigner := func(f kube.Found) bool {
 			if f.CA != caName || !a.selects(f) {
 				return false

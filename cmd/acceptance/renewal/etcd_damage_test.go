@@ -112,6 +112,10 @@ func TestMasterCannotChooseTheGroupsOfItsEtcdClient(t *testing.T) {
 	s.ends(0, "run", "external-etcd", "--yes")
 	require.True(t, s.lasts("m1", etcdClient+".crt"))
 	require.Equal(t, kubeadmSubject+",O=site", s.pair("m1", etcdClient).Cert.Subject.String(), "etcd's CA had signed that before")
+
+	// Earlier releases have left answered requests without that proof.
+	s.remove("requests", "m1/*.identity")
+	s.ends(0, "run", "external-etcd", "--yes")
 }
 
 func TestMemberWithWrongCertificatesNeedsTheCAKeyOnce(t *testing.T) {
@@ -180,4 +184,13 @@ func TestEtcdHostGetsNoCertificateOfAMaster(t *testing.T) {
 	s.setGroups("masters: {hosts: [m1, m2]}, etcd: {hosts: [m2, m3]}")
 	s.ends(0, "run", s.playbookForM2("action: renew-certs, with: {names: [admin.conf], missing: generate}"), "--yes")
 	require.FileExists(t, filepath.Join(s.Dir, "m2/etc/kubernetes/admin.conf"))
+}
+
+func TestEtcdHostThatIsAWorkerGetsNoCertificateOfAMaster(t *testing.T) {
+	t.Parallel()
+	s := newSplitSandbox(t, 300*nodetest.Day)
+	s.setGroups("masters: {hosts: [m1]}, etcd: {hosts: [m2, m3]}, workers: {hosts: [m3]}")
+	s.copyFiles("m1", "m3", "manifests/kube-apiserver.yaml", "pki/ca.crt", "pki/front-proxy-ca.crt", "scheduler.conf")
+	s.ends(1, "run", s.playbookFor("m3", "action: renew-certs, with: {names: [admin.conf], missing: generate}"), "--yes")
+	require.NoFileExists(t, filepath.Join(s.Dir, "m3/etc/kubernetes/admin.conf"))
 }
