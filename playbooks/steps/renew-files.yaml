@@ -30,7 +30,7 @@ steps:
     with:
       from: ${vars.exchange}/${host.name}
       names: "${'all' in vars.names ? ['all'] : steps.this_master.external}"
-      partly: ${steps.signed.skipped}
+      partly: ${steps.all_masters.cannot_wait || steps.signed.status == "ok"} # An overlay that signs in the run disables signed.
       before: ${vars.renew_before}
       missing: ${vars.missing}
 

@@ -3,11 +3,15 @@
 package renewal_test
 
 import (
+	"crypto"
+	"crypto/tls"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"certbook/actions/kube/kubetest"
 	"certbook/actions/node/nodetest"
 	"certbook/cmd/internal/clitest"
 
@@ -99,4 +103,65 @@ func TestUnsignedRequestDoesNotHoldBackAListedCertificateInItsLastDays(t *testin
 	s.endIn("9", "proxy", "ca", "etc/kubernetes/pki/ca.key")
 	s.run(3, "-f", overlay)
 	require.True(t, s.lasts("ca", "proxy"))
+}
+
+func TestUnsignedRequestDoesNotHoldBackTheKubeletInItsLastDays(t *testing.T) {
+	t.Parallel()
+	s := newUnsigned(t, 300)
+	s.endIn("20", "front-proxy-client", "front-proxy-ca", "outside.key")
+	pair := filepath.Join(s.Dir, "m1/var/lib/kubelet/pki/kubelet-client-current.pem")
+	endIn := func(days int) {
+		old, err := tls.LoadX509KeyPair(pair, pair)
+		require.NoError(t, err)
+		old.Leaf.NotBefore, old.Leaf.NotAfter = time.Now().AddDate(-1, 0, days), time.Now().AddDate(0, 0, days)
+		ca := splitSandbox{s.Sandbox}.pair("m1", "ca")
+		signed := kubetest.Sign(t, old.Leaf, &ca, old.PrivateKey.(crypto.Signer))
+		require.NoError(t, os.WriteFile(pair, append(signed.PEM(), signed.KeyPEM(t)...), 0o600))
+	}
+	endIn(11)
+	s.run(3)
+	require.False(t, clitest.OpenSSLAccepts(t, s.PKI("m1", "ca.crt"), pair, 100))
+
+	endIn(9)
+	s.run(3)
+	require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m1", "ca.crt"), pair, 100))
+}
+
+func TestUnsignedRequestDoesNotHoldBackAHostThatIsNoMaster(t *testing.T) {
+	t.Parallel()
+	s := newUnsigned(t, 300)
+	s.endIn("20", "front-proxy-client", "front-proxy-ca", "outside.key")
+	balancer := filepath.Join(s.Dir, "lb1")
+	require.NoError(t, os.MkdirAll(balancer+"/etc", 0o755))
+	inventory := `version: 1
+groups: {masters: {hosts: [m1, m2, m3]}}
+vars: {restart: none, verify_served: false, other_certificates: [{hosts: lb1, file: /etc/tls.crt, key: /etc/tls.key, ca: ca}]}
+hosts:
+`
+	for _, host := range []string{"m1", "m2", "m3", "lb1"} {
+		inventory += fmt.Sprintf("  %s: {connection: local, root: %q}\n", host, filepath.Join(s.Dir, host))
+	}
+	nodetest.Put(t, s.Inventory, inventory, 0o600)
+	endIn := func(days string) {
+		inPKI(t, s.Sandbox, `openssl req -new -newkey rsa:2048 -nodes -subj /CN=proxy -keyout `+balancer+`/etc/tls.key |
+	openssl x509 -req -days `+days+` -CA ca.crt -CAkey ca.key -out `+balancer+`/etc/tls.crt`)
+	}
+	endIn("11")
+	s.run(3)
+	require.False(t, clitest.OpenSSLAccepts(t, s.PKI("m1", "ca.crt"), balancer+"/etc/tls.crt", 100))
+
+	endIn("9")
+	s.run(3)
+	require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m1", "ca.crt"), balancer+"/etc/tls.crt", 100))
+}
+
+func TestPlanInstallsWhatAnOverlaySignsInTheRun(t *testing.T) {
+	t.Parallel()
+	s := newUnsigned(t, 9)
+	overlay := filepath.Join(s.Dir, "site.yaml")
+	nodetest.Put(t, overlay, `{version: 1, name: site, steps: [{id: signed, off: the run signs them}],
+  insert: [{after: requests, steps: [{id: sign, action: run-command, on: controller, with: {argv: ["true"], harmless: true}}]}]}`, 0o644)
+	plan := s.Ends(0, "plan", "-f", overlay, "--set", "exchange="+s.Dir+"/requests")
+	require.Contains(t, plan, "(step install)")
+	require.NotContains(t, plan, "must be signed elsewhere")
 }
