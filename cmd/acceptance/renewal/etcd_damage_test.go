@@ -189,8 +189,9 @@ func TestEtcdHostGetsNoCertificateOfAMaster(t *testing.T) {
 func TestEtcdHostThatIsAWorkerGetsNoCertificateOfAMaster(t *testing.T) {
 	t.Parallel()
 	s := newSplitSandbox(t, 300*nodetest.Day)
-	s.setGroups("masters: {hosts: [m1]}, etcd: {hosts: [m2, m3]}, workers: {hosts: [m3]}")
-	s.copyFiles("m1", "m3", "manifests/kube-apiserver.yaml", "pki/ca.crt", "pki/front-proxy-ca.crt", "scheduler.conf")
-	s.ends(1, "run", s.playbookFor("m3", "action: renew-certs, with: {names: [admin.conf], missing: generate}"), "--yes")
-	require.NoFileExists(t, filepath.Join(s.Dir, "m3/etc/kubernetes/admin.conf"))
+	s.setGroups("masters: {hosts: [m1]}, etcd: {hosts: [m2, m3]}, workers: {hosts: [m2]}")
+	s.copyToM2("m1", "manifests/kube-apiserver.yaml", "pki/ca.crt", "pki/front-proxy-ca.crt", "scheduler.conf")
+	s.copyToM2("m3", "pki/etcd/ca.key")
+	s.ends(1, "run", s.playbookForM2("action: renew-certs, with: {names: [admin.conf], missing: generate}"), "--yes")
+	require.NoFileExists(t, filepath.Join(s.Dir, "m2/etc/kubernetes/admin.conf"))
 }
