@@ -24,7 +24,7 @@ var errNoAnswer = errors.New("no answer")
 
 // Prove returns the proof that a member accepts a pair and has a quorum.
 func Prove(ctx context.Context, p engine.Probe, ca string, pair kube.EtcdPair, url string) (proof string, err error) {
-	body, err := Ask(ctx, p, url, ca, pair)
+	body, err := ask(ctx, p, url, ca, pair)
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("%s, asked with %s: %w", url, pair.Cert, err)
@@ -52,8 +52,14 @@ func AcceptsAPIServer(ctx context.Context, p engine.Probe, ca string, pair kube.
 	return "", cmp.Or(problem, "no URL of etcd is known")
 }
 
-// Ask returns what a member answers to /health.
-func Ask(ctx context.Context, p engine.Probe, url, ca string, pair kube.EtcdPair) ([]byte, error) {
+// Accepts reports whether a member answers a client with this pair, in HTTP or in gRPC. It need not have a quorum.
+func Accepts(ctx context.Context, p engine.Probe, url, ca string, pair kube.EtcdPair) bool {
+	_, err := ask(ctx, p, url, ca, pair)
+	return err == nil || errors.Is(err, errNoAnswer) && acceptsGRPC(ctx, p, url, ca, pair)
+}
+
+// ask returns what a member answers to /health.
+func ask(ctx context.Context, p engine.Probe, url, ca string, pair kube.EtcdPair) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	if strings.HasPrefix(url, "http://") {

@@ -85,7 +85,7 @@ func (a *readEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Result
 		if unit.Active == "inactive" {
 			return res, display.Errorf("etcd.service is stopped; start it ('systemctl start --no-block etcd'), or exclude this host: --limit '!HOST'")
 		}
-		if _, err = etcdhealth.Ask(ctx, p, m.ClientURL(), s.dir.CA(), s.layout.EtcdPairs()[0]); err != nil {
+		if !etcdhealth.Accepts(ctx, p, m.ClientURL(), s.dir.CA(), s.layout.EtcdPairs()[0]) {
 			_, err = node.EtcdMembers(ctx, p, s.layout, m) // a restart without a gate follows, so a second client must agree
 		}
 		out.Serves = err == nil
