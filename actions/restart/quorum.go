@@ -3,10 +3,13 @@ package restart
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/startinputs"
+	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/kube"
+	"certbook/actions/node"
 	"certbook/engine"
 )
 
@@ -21,4 +24,23 @@ func (a *RestartContainer) InsistsOnEtcd() bool {
 func (a *RestartContainer) awaitSpare(ctx context.Context, h engine.Host, layout kube.Layout, m kube.Manifest) error {
 	quorum.AwaitTurn(ctx, h, layout)
 	return startinputs.AwaitSpare(ctx, h, layout, m, a.Wait.Std())
+}
+
+// awaitSpare waits until etcd can run without the service, if that is one of its members and is about to stop.
+func (a *RestartService) awaitSpare(ctx context.Context, h engine.Host, u systemd.Unit) error {
+	isStopped := u.IsRunning() && a.operationFor(u) == restartUnit && !a.isRestarted
+	if !isStopped || !strings.HasPrefix(a.Name, kube.Etcd) {
+		return nil
+	}
+	layout, err := node.Survey(ctx, h)
+	if err != nil {
+		return err
+	}
+	for _, member := range layout.EtcdUnits() {
+		if member.Unit == a.shortName()+".service" {
+			err = startinputs.AwaitSpare(ctx, h, layout, member, a.Wait.Std())
+		}
+	}
+	a.isNeededByEtcd = !a.follows && a.began.IsZero() && startinputs.IsMemberNeeded(err)
+	return err
 }

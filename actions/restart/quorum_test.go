@@ -7,13 +7,17 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/kube"
+	"certbook/actions/kube/kubetest"
 	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
+	"certbook/engine/host/hosttest"
+	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
 )
@@ -133,4 +137,34 @@ func TestMemberWithRemovedMountIsRestarted(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, res.Changes, 1)
 	require.Equal(t, kube.Etcd, res.Changes[0].Subject)
+}
+
+func TestServiceOfEtcdOnlyRestartsIfTheOthersAreUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const dir = "/etc/ssl/etcd/ssl/"
+		h, ca := hosttest.NewFake(), kubetest.NewCA(t, "etcd-ca")
+		h.Put(dir+"ca.pem", ca.PEM())
+		h.Put(dir+"member-m1.pem", kubetest.Issue(t, ca, kubetest.Leaf(t, "member")).PEM())
+		h.Put("/etc/systemd/system/etcd.service", []byte("[Service]\nExecStart=/bin/etcd --name=m1 --listen-client-urls=https://127.0.0.1:2379"+
+			" --trusted-ca-file="+dir+"ca.pem --cert-file="+dir+"member-m1.pem --key-file="+dir+"member-m1-key.pem\n"))
+		unit := nodetest.Systemd(h, "etcd.service")["etcd.service"]
+		health := strings.Replace(nodetest.MemberHealth, `.13:2379","health":true`, `.13:2379","health":false`, 1)
+		h.Handle("env", func(_ context.Context, c engine.Command) (engine.Output, error) {
+			if strings.Contains(c.Line(), "member list") {
+				return engine.Output{Stdout: []byte(nodetest.MemberList)}, nil
+			}
+			return engine.Output{Stdout: []byte(health)}, nil
+		})
+		before := unit.Invocation
+
+		refused := &RestartService{Name: "etcd.service", Wait: schema.Duration(time.Minute)}
+		require.ErrorContains(t, refused.Apply(t.Context(), h), "connected to 1 of the 2 others")
+		require.Equal(t, before, unit.Invocation)
+		refused.Follow()
+		nodetest.RequireClean(t, refused, h) // A rollback has no restart to repeat.
+
+		health = nodetest.MemberHealth
+		require.NoError(t, (&RestartService{Name: "etcd.service", Wait: schema.Duration(time.Minute)}).Apply(t.Context(), h))
+		require.NotEqual(t, before, unit.Invocation)
+	})
 }

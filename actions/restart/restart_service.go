@@ -48,6 +48,7 @@ type RestartService struct {
 
 	beforeRun, beforeStep serviceState
 	exitsAsBefore         bool // A rollback has brought back the files with which the service kept exiting.
+	isNeededByEtcd        bool // The step has not restarted it, because etcd could not spare that member.
 
 	refusals startinputs.Refusals // A repair leaves the service running if it is among these.
 }
@@ -187,7 +188,7 @@ func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Resu
 		return engine.Result{Unchanged: true, Findings: a.refusals}, nil
 	case a.belongsStopped(u):
 		return a.checkStopped(u), nil
-	case u.Load == "not-found" || a.exitsAsBefore:
+	case u.Load == "not-found" || a.exitsAsBefore || a.follows && a.isNeededByEtcd:
 		return engine.Result{}, nil
 	}
 	res, err := a.checkAfterCut(ctx, p, u)

@@ -62,6 +62,9 @@ func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
 	if a.belongsStopped(u) {
 		return a.stop(ctx, h, u)
 	}
+	if err := a.awaitSpare(ctx, h, u); err != nil {
+		return err
+	}
 	a.health = a.HealthURL
 	var kubelet *startup.Watch
 	if a.isKubelet() {
