@@ -126,7 +126,7 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 		j.addWorkers(ctx, rep, m, ctl.Stop)
 	}
 	if (ctl.Workers || j.isCheck()) && !m.addsHosts {
-		j.addEtcdHosts(ctx, rep, m, ctl.Stop)
+		j.addEtcdHosts(ctx, rep, m, ctl)
 	}
 	if !m.addsHosts {
 		j.cluster.seen.Store(rep)

@@ -106,7 +106,8 @@ func (r *repair) await(ctx context.Context, ctl Control) (*Result, error) {
 
 // look checks the cluster once, and gives the result the route of the repair.
 func (r *repair) look(ctx context.Context, ctl Control) (*Result, error) {
-	check, err := r.checker.Check(ctx, "", Control{Events: ctl.Events, Stop: ctl.Stop, Workers: true, Undiagnosed: true})
+	taken := mapped(r.Steps, func(s TakenStep) *engine.Report { return s.Result.Report })
+	check, err := r.checker.Check(ctx, "", Control{Events: ctl.Events, Stop: ctl.Stop, Workers: true, Undiagnosed: true, earlier: taken})
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +116,6 @@ func (r *repair) look(ctx context.Context, ctl Control) (*Result, error) {
 	}
 	r.site.warnOfUnread(check)
 	rep := check.Report
-	taken := mapped(r.Steps, func(s TakenStep) *engine.Report { return s.Result.Report })
 	runs := r.site.cluster.allRuns()
 	r.site.adviserOf(check).DiagnoseForRepair(rep, runs, taken)
 	if !r.hasFailedRun { // That run has stored a check of its own, with its error and the next step.

@@ -36,6 +36,8 @@ type Control struct {
 
 	// Alter changes the runner of a run before it starts, so that tests can cause faults.
 	Alter func(*engine.Runner)
+
+	earlier []*engine.Report // These are the runs of the repair that makes this check.
 }
 
 // Run makes the changes. It writes the log, records the status, and sends the messages.
@@ -161,7 +163,7 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 	runner.Notify = func(ctx context.Context, rep *engine.Report) []engine.Event {
 		if ctl.Workers || j.isCheck() {
 			j.addWorkers(ctx, rep, m, ctl.Stop)
-			j.addEtcdHosts(ctx, rep, m, ctl.Stop)
+			j.addEtcdHosts(ctx, rep, m, ctl)
 		}
 		j.cluster.seen.Store(rep)
 		j.adviser().WarnOfWorkers(rep, j.Workers())

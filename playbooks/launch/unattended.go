@@ -215,7 +215,7 @@ func (j *Job) endsRollout(r *Result) bool {
 // concludeLook ends such a dry run as the cluster's own timer would, so that the fleet reports the same problems.
 func (j *Job) concludeLook(ctx context.Context, dryRun *Result, ctl Control) *Result {
 	j.addWorkers(ctx, dryRun.Report, mode{unattended: true}, ctl.Stop)
-	j.addEtcdHosts(ctx, dryRun.Report, mode{unattended: true}, ctl.Stop)
+	j.addEtcdHosts(ctx, dryRun.Report, mode{unattended: true}, ctl)
 	r := newResult(dryRun.Report, dryRun.Origin)
 	r.Outcome = r.outcome(isWork)
 	j.addAdvice(r, mode{unattended: true})

@@ -9,6 +9,7 @@ import (
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
+	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -55,9 +56,9 @@ func (r Restart) refuseInRepair(ctx context.Context, processes []*process) error
 		// A component exits if it cannot renew its lease, so a restart of the API would stop it just as well.
 		stopsLeaseHolders := len(leaseHolders) > 0 && found.servesAPI()
 		if slices.Contains(kept, found) {
-			findings = append(findings, found.refusal([]*process{found}, kept))
+			findings = append(findings, found.refusal(ctx, []*process{found}, kept))
 		} else if stopsLeaseHolders && found.comesToWork(ctx) {
-			findings = append(findings, found.refusal(leaseHolders, kept))
+			findings = append(findings, found.refusal(ctx, leaseHolders, kept))
 		}
 	}
 	if err := ctx.Err(); err != nil { // A process that could not be asked may still work.
@@ -80,7 +81,7 @@ func (p *process) servesAPI() bool { return p.name == kube.APIServer || p.name =
 
 // refusal returns the finding for a process that is left running because of the obstacles of some processes. Its flag
 // overrules the obstacles of all that are kept, because a run is refused for any of them.
-func (p *process) refusal(causes, kept []*process) engine.Finding {
+func (p *process) refusal(ctx context.Context, causes, kept []*process) engine.Finding {
 	var errs []error
 	for _, o := range obstaclesOf(causes) {
 		errs = append(errs, o.err())
@@ -97,11 +98,19 @@ func (p *process) refusal(causes, kept []*process) engine.Finding {
 			p.name, problem)
 	}
 
-	// A check does not see each restart that a renewal makes on a master, so another repair might find nothing to do.
-	again := advice.Advice{Verb: advice.VerbRepair}
-	if _, groups := inrun.Of(p.probe).Entry(); slices.Contains(groups, "masters") {
-		again = advice.Run(advice.Renew)
-	}
-	cure := again.After(display.Message("%s; then run this", fix))
+	cure := p.commandThatRestarts(ctx).After(display.Message("%s; then run this", fix))
 	return engine.Finding{Code: codes.RestartRefused, What: what, Component: p.name}.With(cure)
+}
+
+// commandThatRestarts returns what makes a refused restart later. A check does not see each restart that a renewal
+// makes on a master or of a unit of etcd, so another repair might find nothing to do.
+func (p *process) commandThatRestarts(ctx context.Context) advice.Advice {
+	layout, _ := node.Survey(ctx, p.probe) // Without it, no unit is known.
+	if slices.ContainsFunc(layout.EtcdUnits(), func(m kube.Manifest) bool { return m.Unit == p.name+".service" }) {
+		return advice.Run(advice.SystemdEtcd)
+	}
+	if _, groups := inrun.Of(p.probe).Entry(); slices.Contains(groups, "masters") {
+		return advice.Run(advice.Renew)
+	}
+	return advice.Advice{Verb: advice.VerbRepair}
 }

@@ -20,6 +20,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
+	"certbook/schema/advice"
 )
 
 // repairOf is a repair of a site, in the turn of a restart. Its survey finds the manifests of a directory.
@@ -126,5 +127,20 @@ func TestRepairKeepsTheAPIForAComponentThatWouldLoseItsLease(t *testing.T) {
 		require.NoError(t, restart.refuseInRepair(t.Context(), processes))
 		require.True(t, restart.Refusals.Has(name+".service"))
 		require.Equal(t, keepsAPI, restart.Refusals.Has(kube.APIServer), name)
+	}
+}
+
+// No renewal of the masters restarts a unit of etcd, and no check sees that it has an old CA.
+func TestRefusedUnitOfEtcdIsLeftToItsPlaybook(t *testing.T) {
+	const dir = "/etc/ssl/etcd/ssl/"
+	surveyed, at := nodetest.TempHost(t)
+	ca := nodetest.Issue(t, nil, "etcd-ca", time.Now(), time.Now().Add(nodetest.Day))
+	nodetest.Put(t, at(dir+"ca.pem"), string(ca.CertPEM()), 0o600)
+	nodetest.Put(t, at("/etc/systemd/system/etcd.service"),
+		"[Service]\nExecStart=/bin/etcd --trusted-ca-file="+dir+"ca.pem --cert-file="+dir+"member-m1.pem --key-file="+dir+"member-m1-key.pem\n", 0o600)
+	h := newHost(t.Context(), repairOf{newSite(t), surveyed}, Restart{})
+	for name, isOfEtcd := range map[string]bool{kube.Etcd: true, "haproxy": false} {
+		found := &process{host: h, name: name}
+		require.Equal(t, isOfEtcd, found.commandThatRestarts(t.Context()).Runs(advice.SystemdEtcd), name)
 	}
 }
