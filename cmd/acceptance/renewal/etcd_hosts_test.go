@@ -344,3 +344,19 @@ func TestGatesHoldWhileAMemberHasExpired(t *testing.T) {
 		require.Contains(t, stderr, "m2: etcd_gate: ", step)
 	}
 }
+
+// After the renewal, the master shows no reason to check the members again.
+func TestRepairReportsARefusedRestartOfAMember(t *testing.T) {
+	t.Parallel()
+	s := newSplitSandbox(t, 300*nodetest.Day)
+	s.expire("m1", "apiserver-etcd-client")
+	for _, member := range []string{"m2", "m3"} {
+		s.expire(member, "etcd/server", "etcd/peer", "etcd/healthcheck-client")
+		manifest := filepath.Join(s.Dir, member, "etc/kubernetes/manifests/etcd.yaml")
+		const program = "    - etcd\n"
+		nodetest.Put(t, manifest, strings.Replace(nodetest.Text(t, manifest), program, program+"    - --client-crl-file=/etc/gone.crl\n", 1), 0o644)
+	}
+	repair := s.ends(3, "repair", "--yes", "--set", "restart_all=true")
+	require.Contains(t, repair, "m2, m3: etcd is not restarted")
+	require.True(t, s.lasts("m2", "etcd/peer.crt"))
+}
