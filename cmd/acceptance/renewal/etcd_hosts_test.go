@@ -345,7 +345,6 @@ func TestGatesHoldWhileAMemberHasExpired(t *testing.T) {
 	}
 }
 
-// After the renewal, the master shows no reason to check the members again.
 func TestRepairReportsARefusedRestartOfAMember(t *testing.T) {
 	t.Parallel()
 	s := newSplitSandbox(t, 300*nodetest.Day)
