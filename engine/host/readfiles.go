@@ -3,6 +3,7 @@ package host
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -53,12 +54,7 @@ func (h *Host) ReadFiles(ctx context.Context, patterns ...string) ([]engine.File
 	if len(patterns) == 0 {
 		return nil, nil
 	}
-	const maxOutput = 2*maxTotal + maxTotal/8 // An escaped byte takes two.
-	out, err := h.queryScript(ctx, readScript, maxOutput, args...)
-	if err != nil {
-		return nil, fmt.Errorf("read files: %w", err)
-	}
-	files, err := parseFiles(out)
+	files, err := h.runReadScript(ctx, args)
 	if err != nil {
 		return nil, fmt.Errorf("read files: %w", err)
 	}
@@ -78,12 +74,35 @@ func (h *Host) ReadFiles(ctx context.Context, patterns ...string) ([]engine.File
 	return files, nil
 }
 
+// errFilesChanged means that a file was removed after read.sh had found it.
+var errFilesChanged = errors.New("files changed while reading them")
+
+// runReadScript returns the files that read.sh prints. It begins again if one is removed meanwhile, as happens while
+// other hosts prune their backups in a shared directory.
+func (h *Host) runReadScript(ctx context.Context, args []string) ([]engine.File, error) {
+	const (
+		maxOutput = 2*maxTotal + maxTotal/8 // An escaped byte takes two.
+		attempts  = 20
+	)
+	for range attempts {
+		out, err := h.queryScript(ctx, readScript, maxOutput, args...)
+		if err != nil {
+			return nil, err
+		}
+		files, err := parseFiles(out)
+		if !errors.Is(err, errFilesChanged) {
+			return files, err
+		}
+	}
+	return nil, errFilesChanged
+}
+
 // nulEscapes restores the content of a file on a host whose awk cannot read a NUL.
 var nulEscapes = strings.NewReplacer("\x01\x02", "\x01", "\x01\x03", "\x00")
 
 // parseFiles parses the output of readAWK. Each line is a frame, and its first character says of which kind:
-// F begins a file, + is a line of its content, X is an error, and Z is the end. addFrame has the other kinds.
-// If the first frame is N, the content has nulEscapes.
+// F begins a file, + is a line of its content, X is an error, Y asks for another try, and Z is the end.
+// addFrame has the other kinds. If the first frame is N, the content has nulEscapes.
 func parseFiles(out []byte) ([]engine.File, error) {
 	var files []engine.File
 	var data []byte
@@ -111,6 +130,8 @@ func parseFiles(out []byte) ([]engine.File, error) {
 		switch key {
 		case "X":
 			return nil, fmt.Errorf("%s", value)
+		case "Y":
+			return nil, errFilesChanged
 		case "Z":
 			return files, nil
 		case "F":

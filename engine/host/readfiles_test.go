@@ -117,3 +117,22 @@ func TestSpecialFiles(t *testing.T) {
 	_, err = h.ReadSecret(t.Context(), dir+"/fifo")
 	require.ErrorContains(t, err, "not a regular file")
 }
+
+// TestFileIsRemovedWhileItIsRead has a stat that first removes one of the files that were found.
+func TestFileIsRemovedWhileItIsRead(t *testing.T) {
+	dir, programs := t.TempDir(), t.TempDir()
+	for _, name := range []string{"removed", "stays"} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(name), 0o600))
+	}
+	stat := "#!/bin/sh\nrm -f " + dir + "/removed\nPATH=${PATH#*:} exec stat \"$@\"\n"
+	require.NoError(t, os.WriteFile(filepath.Join(programs, "stat"), []byte(stat), 0o700))
+	t.Setenv("PATH", programs+":"+os.Getenv("PATH"))
+	h, err := Local(t.Context(), LocalOptions{})
+	require.NoError(t, err)
+	defer h.Close()
+
+	files, err := h.ReadFiles(t.Context(), dir+"/*")
+	require.NoError(t, err)
+	require.Len(t, files, 1)
+	require.Equal(t, "stays", string(files[0].Data))
+}

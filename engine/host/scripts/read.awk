@@ -8,7 +8,7 @@ BEGIN {
 	for (i++; ARGV[i] != ""; i++) st[++ns] = ARGV[i]
 	for (i++; i < ARGC; i++) rp[++nr] = ARGV[i]
 	for (i = 1; i <= nl; i++) if (list[i] ~ /^[rdop]/) want++
-	if (ns != want || nr != want) { print "X files changed while reading them"; exit }
+	if (ns != want || nr != want) { print "Y"; exit }
 	if ((filter = nul_filter()) != "") print "N"
 	for (i = 1; i <= nl; i++) {
 		kind = substr(list[i], 1, 1); file = substr(list[i], 2)
