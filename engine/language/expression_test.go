@@ -92,6 +92,8 @@ func TestDependencies(t *testing.T) {
 		"hosts.m2.steps.x.count":                  {remote: []string{"x"}, requires: []StepRef{{Host: "m2", Step: "x"}}, isRemote: true},
 		"hosts.m2.steps.x.changed":                {remote: []string{"x"}, isRemote: true},
 		"hosts.m2.steps[vars.own]":                {vars: []string{"own"}, isRemote: true, anyRemoteStep: true},
+		`get(hosts.m2.steps, "x")?.count`:         {remote: []string{"x"}, isRemote: true},
+		`get(hosts.m2.steps, "absent")`:           {remote: []string{"absent"}, isRemote: true},
 		"hosts.m2.vars.token":                     {isRemote: true, secret: "vars.token"},
 		"any(values(hosts), .steps.x.count == 1)": {remote: []string{"x"}, requires: []StepRef{{Host: types.Extra, Step: "x"}}, isRemote: true},
 	} {

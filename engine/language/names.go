@@ -164,6 +164,8 @@ func (c *nameChecker) Visit(node *ast.Node) {
 			c.checkStatus(n.Left, n.Right)
 			c.checkStatus(n.Right, n.Left)
 		}
+	case *ast.BuiltinNode:
+		c.recordOptionalStep(n)
 	case *ast.MemberNode:
 		c.recordVariable(n)
 		if name, ok := n.Property.(*ast.StringNode); ok {
@@ -182,6 +184,22 @@ func (c *nameChecker) Visit(node *ast.Node) {
 				c.check(path, last)
 			}
 		}
+	}
+}
+
+// recordOptionalStep notes the step in get(HOST.steps, "ID"), which the playbook need not have. Otherwise the expression
+// would count as reading every step, and these would all run on the hosts that --limit excludes.
+func (c *nameChecker) recordOptionalStep(call *ast.BuiltinNode) {
+	if call.Name != "get" || len(call.Arguments) != 2 {
+		return
+	}
+	steps, isMember := call.Arguments[0].(*ast.MemberNode)
+	id, isLiteral := call.Arguments[1].(*ast.StringNode)
+	if !isMember || !isLiteral {
+		return
+	}
+	if path, _ := c.chain(steps); len(path) == 3 && path[0] == "hosts" && path[2] == "steps" {
+		c.recordPath(append(path, id.Value))
 	}
 }
 

@@ -20,9 +20,10 @@ steps:
     when: not steps.all_masters.cannot_wait
     with:
       that: >-
-        ${let included = filter(values(hosts), not .excluded);
-        let last_days = any(included, (.steps?.this_master?.last_days ?? false) || (get(.steps, "others_requests")?.last_days ?? false));
-        let is_down = any(included, let stopped = .steps?.this_master?.stopped ?? []; any(.steps?.requests?.unsigned ?? [], # in stopped));
+        ${let last_days = any(filter(values(hosts), not .excluded),
+        (.steps?.this_master?.last_days ?? false) || (get(.steps, "others_requests")?.last_days ?? false));
+        let is_down = any(filter(values(hosts), not .excluded),
+        let stopped = .steps?.this_master?.stopped ?? []; any(.steps?.requests?.unsigned ?? [], # in stopped));
         sum(values(hosts), len(.steps?.requests?.unsigned ?? [])) == 0 || last_days && not is_down}
       attention: true
       message: some certificates need an external CA; sign each NAME.csr in ${vars.exchange}/HOST, save the certificate next to it as NAME.crt, and run again; for an external etcd, the playbook external-etcd does this; for that of Kubespray or KubeKey, use the playbook systemd-etcd
