@@ -77,7 +77,8 @@ func (h Host) withoutNeedOfRestart(component string) Host {
 	h.Expiry = &expiry
 	h.Findings = slices.DeleteFunc(slices.Clone(h.Findings), func(f engine.Finding) bool {
 		usesOldCertificate := f.Code == codes.OldCertificateInUse && f.Component == component
-		return usesOldCertificate || f.Renewal && slices.Contains(madeAtStart, f.Subject)
+		isForRenewal := f.Renewal || f.Code == codes.CertificateDue // On a worker, another playbook renews it.
+		return usesOldCertificate || isForRenewal && slices.Contains(madeAtStart, f.Subject)
 	})
 	return h
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"certbook/actions/certs"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -36,4 +38,16 @@ func TestRouteAfterARefusedRestart(t *testing.T) {
 	require.Equal(t, forPerson, kinds(kube.Stale, refuses), "another renewal would not help")
 	require.Equal(t, []advice.Kind{advice.KindRepair, advice.KindPerson}, kinds(kube.Refused, refuses), "it serves nobody")
 	require.Empty(t, kinds(kube.Current, refuses, restarts))
+}
+
+// TestDueCertificateOfARefusedKubelet has a worker whose kubelet makes that certificate only when it starts. Another run
+// of the playbook kubelets would not help, and would end the repair before the masters are renewed.
+func TestDueCertificateOfARefusedKubelet(t *testing.T) {
+	due := engine.Finding{Code: codes.CertificateDue, Subject: catalog.KubeletServer}.With(advice.Run(advice.Kubelets))
+	worker := Host{
+		Expiry:   &certs.Expiry{Certificates: []certs.Certificate{{Name: catalog.KubeletServer}}},
+		Findings: []engine.Finding{due},
+	}
+	require.Empty(t, worker.withoutNeedOfRestart("kubelet").Findings)
+	require.Len(t, worker.withoutNeedOfRestart(kube.Scheduler).Findings, 1)
 }
