@@ -41,6 +41,6 @@ func (a *RestartService) awaitSpare(ctx context.Context, h engine.Host, u system
 			err = startinputs.AwaitSpare(ctx, h, layout, member, a.Wait.Std())
 		}
 	}
-	a.isNeededByEtcd = !a.follows && a.began.IsZero() && startinputs.IsMemberNeeded(err)
+	a.isNeededByEtcd = !a.follows && a.began.IsZero() && err != nil
 	return err
 }

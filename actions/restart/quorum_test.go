@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -137,6 +138,47 @@ func TestMemberWithRemovedMountIsRestarted(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, res.Changes, 1)
 	require.Equal(t, kube.Etcd, res.Changes[0].Subject)
+}
+
+// TestServiceOfEtcdWithoutEtcdctl has a member that names the others at its port for peers.
+func TestServiceOfEtcdWithoutEtcdctl(t *testing.T) {
+	const single = `{"ID":1,"name":"m1"}`
+	for name, c := range map[string]struct {
+		members       string
+		rejectsClient bool
+		restarts      bool
+	}{
+		"a single member":                 {members: single, restarts: true},
+		"one of three":                    {members: single + `,{"ID":2,"name":"m2"},{"ID":3,"name":"m3"}`},
+		"one of three, whose CA is older": {members: single + `,{"ID":2,"name":"m2"},{"ID":3,"name":"m3"}`, rejectsClient: true, restarts: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			const dir = "/etc/ssl/etcd/ssl/"
+			h, ca := hosttest.NewFake(), kubetest.NewCA(t, "etcd-ca")
+			h.Put(dir+"ca.pem", ca.PEM())
+			h.Put(dir+"member-m1.pem", kubetest.Issue(t, ca, kubetest.Leaf(t, "member")).PEM())
+			h.Put("/etc/systemd/system/etcd.service", []byte("[Service]\nExecStart=/bin/etcd --name=m1 --listen-client-urls=https://127.0.0.1:2379"+
+				" --listen-client-http-urls=http://127.0.0.1:2382 --listen-peer-urls=https://10.0.0.1:2380 --peer-cert-file="+dir+"member-m1.pem"+
+				" --trusted-ca-file="+dir+"ca.pem --cert-file="+dir+"member-m1.pem --key-file="+dir+"member-m1-key.pem\n"))
+			nodetest.Systemd(h, "etcd.service")
+			h.Answer("http://127.0.0.1:2382/health", func() (engine.Response, error) {
+				return engine.Response{Status: 200, Body: []byte(`{"health":"true"}`)}, nil
+			})
+			h.Handle("openssl", func(context.Context, engine.Command) (engine.Output, error) {
+				if c.rejectsClient {
+					return engine.Output{Code: 1}, nil
+				}
+				return engine.Output{Stdout: []byte("HTTP/1.0 200 OK\r\n\r\n")}, nil
+			})
+			asksPeer := func(command engine.Command) bool { return slices.Contains(command.Argv, "/members") }
+			h.HandleFunc(asksPeer, func(context.Context, engine.Command) (engine.Output, error) {
+				return engine.Output{Stdout: []byte("[" + c.members + "]")}, nil
+			})
+
+			err := (&RestartService{Name: "etcd.service", Wait: schema.Duration(time.Minute)}).Apply(t.Context(), h)
+			require.Equal(t, c.restarts, err == nil, "%s: %v", name, err)
+		})
+	}
 }
 
 func TestServiceOfEtcdOnlyRestartsIfTheOthersAreUp(t *testing.T) {

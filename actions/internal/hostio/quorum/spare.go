@@ -31,6 +31,8 @@ type Verdict struct {
 
 	Listed   []kube.EtcdMember // These are the members, if etcdctl has listed them on any host.
 	Unlisted error             // It says why etcdctl has failed on this host.
+
+	isListedForPeers bool // The member's port for peers has listed the members.
 }
 
 // CanSpare decides whether etcd can run without m, a member on this host. Every gate and every restart asks it.
@@ -43,7 +45,7 @@ func CanSpare(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Ma
 	knowsNobody := v.Listed == nil && metrics == nil
 	switch {
 	case !v.HasLeader:
-	case knowsNobody && m.Unit != "": // The hosts that a run knows are no proof that a unit is the only member.
+	case knowsNobody && m.Unit != "" && !v.isListedForPeers: // The hosts that a run knows are no proof that a unit is the only member.
 		v.Problem = display.Message("cannot check etcd's members: %v", v.Unlisted)
 	case v.MayStop():
 	case m.Unit == "" && restartAdmitsEnough(ctx, p, layout, ownView(v, metrics)):
@@ -91,6 +93,7 @@ func countMembers(ctx context.Context, p engine.Probe, layout kube.Layout, m kub
 	v.IsEstimate = metrics == nil || metrics.Members == 0
 	if peers := askPeerPort(ctx, p, m); peers != nil {
 		v.Quorum = countListed(asEtcdMembers(peers, metrics), m)
+		v.isListedForPeers = true
 		return v
 	}
 	v.Quorum = estimate(ctx, p, m, metrics)
@@ -121,8 +124,13 @@ func isInQuorum(
 		return metrics.HasLeader || listed == nil // If nothing tells, a member that runs may have a leader.
 	}
 	pair := kube.EtcdPair{Cert: fileOfFlag(m, "cert-file"), Key: fileOfFlag(m, "key-file")}
-	_, err := etcdhealth.Prove(ctx, p, fileOfFlag(m, "trusted-ca-file"), pair, m.HTTPURL())
-	return err == nil || MountIsRemoved(ctx, p, layout) // No client can ask a member whose mount was removed.
+	ca := fileOfFlag(m, "trusted-ca-file")
+	_, err := etcdhealth.Prove(ctx, p, ca, pair, m.HTTPURL())
+	serves := err == nil
+	if serves && m.HTTPURL() != m.ClientURL() { // An address without TLS still answers after the member's CA has expired.
+		serves = etcdhealth.Accepts(ctx, p, m.ClientURL(), ca, pair)
+	}
+	return serves || MountIsRemoved(ctx, p, layout) // No client can ask a member whose mount was removed.
 }
 
 // countListed returns the quorum by a list of the members and their health.
