@@ -32,6 +32,12 @@ openssl req -new -newkey rsa:2048 -nodes -subj /CN=proxy -keyout ../../site/tls.
 	require.Equal(t, nodetest.Text(t, site+"/copy.crt"), nodetest.Text(t, site+"/tls.crt"))
 	require.Equal(t, oldKey, nodetest.Text(t, site+"/tls.key"))
 
+	// A renewal between the stages must not sign that key either.
+	nodetest.Put(t, s.Dir+"/soon.yaml", `{version: 1, name: soon, vars: {other_certificates: [
+  {hosts: m1, file: /etc/site/tls.crt, key: /etc/site/tls.key, ca: ca}]}}`, 0o644)
+	s.Ends(3, "run", "renew", "--yes", "-f", s.Dir+"/soon.yaml", "--set", "renew_before=320d")
+	require.Equal(t, nodetest.Text(t, site+"/copy.crt"), nodetest.Text(t, site+"/tls.crt"))
+
 	require.NoError(t, os.Remove(site+"/copy.crt"))
 	rotate(3)
 	require.NotEqual(t, oldKey, nodetest.Text(t, site+"/tls.key"))

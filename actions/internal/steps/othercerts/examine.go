@@ -95,7 +95,7 @@ func (l List) Examine(ctx context.Context, p engine.Probe, look Look) ([]*Certif
 		if err := refuseSharedKeys(ctx, p, certs, keys, look); err != nil {
 			return nil, err
 		}
-		if err := refuseKeptKeys(ctx, p, certs); err != nil {
+		if err := refuseKeptKeys(ctx, p, certs, look); err != nil {
 			return nil, err
 		}
 	}

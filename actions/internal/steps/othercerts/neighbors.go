@@ -3,6 +3,7 @@ package othercerts
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"maps"
@@ -207,11 +208,15 @@ func (c *Certificate) cureForNeighbor() string {
 		"otherwise give it a copy of the key, and an entry in other_certificates", c.Path)
 }
 
-// refuseKeptKeys gives a problem to each certificate that a rotation would have to sign for its old key. That key may
-// have leaked, and only another rotation could revoke the new certificate.
-func refuseKeptKeys(ctx context.Context, p engine.Probe, certs []*Certificate) error {
+// refuseKeptKeys gives a problem to each certificate that the new CA of a rotation would have to sign for its old key,
+// also in a renewal between the stages. That key may have leaked, and only another rotation could revoke the new certificate.
+func refuseKeptKeys(ctx context.Context, p engine.Probe, certs []*Certificate, look Look) error {
 	for _, c := range certs {
-		if c.rotation == nil || c.Problem != nil {
+		if c.Problem != nil {
+			continue
+		}
+		renewsWithNewCA := c.isDue(look) && !c.entry.External && c.ca.Cert != nil && !kube.Leads(c.Chain[:1], []*x509.Certificate{c.ca.Cert})
+		if c.rotation == nil && !renewsWithNewCA {
 			continue
 		}
 		if err := c.findNeighbors(ctx, p, certs); err != nil {
