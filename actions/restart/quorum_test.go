@@ -159,6 +159,7 @@ func TestServiceOfEtcdWithoutEtcdctl(t *testing.T) {
 			h.Put(dir+"member-m1.pem", kubetest.Issue(t, ca, kubetest.Leaf(t, "member")).PEM())
 			h.Put("/etc/systemd/system/etcd.service", []byte("[Service]\nExecStart=/bin/etcd --name=m1 --listen-client-urls=https://127.0.0.1:2379"+
 				" --listen-client-http-urls=http://127.0.0.1:2382 --listen-peer-urls=https://10.0.0.1:2380 --peer-cert-file="+dir+"member-m1.pem"+
+				" --peer-key-file="+dir+"member-m1-key.pem"+
 				" --trusted-ca-file="+dir+"ca.pem --cert-file="+dir+"member-m1.pem --key-file="+dir+"member-m1-key.pem\n"))
 			nodetest.Systemd(h, "etcd.service")
 			h.Answer("http://127.0.0.1:2382/health", func() (engine.Response, error) {
