@@ -114,7 +114,7 @@ func TestUnsignedRequestDoesNotHoldBackTheKubeletInItsLastDays(t *testing.T) {
 		old, err := tls.LoadX509KeyPair(pair, pair)
 		require.NoError(t, err)
 		old.Leaf.NotBefore, old.Leaf.NotAfter = time.Now().AddDate(-1, 0, days), time.Now().AddDate(0, 0, days)
-		ca := splitSandbox{s.Sandbox}.pair("m1", "ca")
+		ca := splitSandbox(s).pair("m1", "ca")
 		signed := kubetest.Sign(t, old.Leaf, &ca, old.PrivateKey.(crypto.Signer))
 		require.NoError(t, os.WriteFile(pair, append(signed.PEM(), signed.KeyPEM(t)...), 0o600))
 	}
