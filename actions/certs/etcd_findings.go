@@ -19,23 +19,6 @@ import (
 // No single host knows what renews the certificates of an external etcd. A master sees what the members serve, a member
 // has their files, and only one member may have the CA key. This file concludes from all hosts of a report.
 
-// IncludeEtcdHosts lets a check add the hosts of the group etcd to a report about their masters. It calls add only if
-// the masters show a reason, or if they are named, so that a healthy cluster causes no logins there.
-func IncludeEtcdHosts(rep *engine.Report, areNamed bool, add func()) {
-	if areNamed || slices.ContainsFunc(rep.Order, func(name string) bool { return sumUpSteps(rep.Steps[name]).needsEtcdHosts() }) {
-		add()
-	}
-	concludeEtcd(rep)
-}
-
-// needsEtcdHosts reports whether something of an external etcd is due on a master, or may be why its API server is down.
-func (s hostSteps) needsEtcdHosts() bool {
-	isNotFine := func(c Certificate) bool { return c.State != string(kube.OK) }
-	_, isClientDue := s.expiry.dueEtcdClient()
-	_, isClientLost := s.expiry.lostEtcdClient()
-	return isClientDue || isClientLost || s.reachesNoEtcd() || slices.ContainsFunc(s.proofs.Etcd.Certificates, isNotFine)
-}
-
 // reachesNoEtcd reports whether the master's API server is down, and no endpoint of its external etcd answers. A member
 // that has started without a quorum makes no handshakes with clients.
 func (s hostSteps) reachesNoEtcd() bool {
@@ -103,9 +86,9 @@ func (members etcdHosts) signerFor(host Expiry) string {
 	return members.signers[host.named(catalog.EtcdCA).SHA256]
 }
 
-// concludeEtcd gives the hosts of a report their findings about an external etcd. It may be called again after hosts
+// ConcludeEtcd gives the hosts of a report their findings about an external etcd. It may be called again after hosts
 // have been added.
-func concludeEtcd(rep *engine.Report) {
+func ConcludeEtcd(rep *engine.Report) {
 	members := etcdHostsOf(rep)
 	listed := maps.Clone(members.inFiles)
 	for _, name := range rep.Order {

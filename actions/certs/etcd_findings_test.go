@@ -22,7 +22,7 @@ func reportOfEtcd(left, lifetime time.Duration) *engine.Report {
 		etcd := externalEtcd{Endpoints: []string{served.Address}, Answered: 1, Certificates: []Certificate{served}, Hosts: 1}
 		addToReport(rep, name, nil, Expiry{DueWithin: "30d", Certificates: []Certificate{{Name: "apiserver", State: "ok"}}}, Proofs{Etcd: etcd})
 	}
-	concludeEtcd(rep)
+	ConcludeEtcd(rep)
 	return rep
 }
 
@@ -38,9 +38,7 @@ func TestEndpointIsDueInTheLastTenthOfItsLife(t *testing.T) {
 		left, lifetime time.Duration
 		isDue          bool
 	}{{29 * day, 365 * day, true}, {31 * day, 365 * day, false}, {10 * day, 90 * day, false}, {8 * day, 90 * day, true}} {
-		rep, logsIn := reportOfEtcd(c.left, c.lifetime), false
-		IncludeEtcdHosts(rep, false, func() { logsIn = true })
-		require.Equal(t, c.isDue, logsIn, c)
+		rep := reportOfEtcd(c.left, c.lifetime)
 		require.Equal(t, c.isDue, len(rep.Hosts["m1"].Findings) == 1, c)
 		require.Empty(t, rep.Hosts["m2"].Findings, "the first master has reported it")
 	}
@@ -50,10 +48,9 @@ func TestMemberTakesOverTheFindingOfItsEndpoint(t *testing.T) {
 	for _, hasKey := range []bool{true, false} {
 		rep := reportOfEtcd(day, 365*day)
 		member := Expiry{EtcdHost: true, Certificates: []Certificate{{Name: "etcd-server", SHA256: "served", Renewable: hasKey, External: !hasKey}}}
-		IncludeEtcdHosts(rep, false, func() {
-			addToReport(rep, "e1", []engine.Finding{engine.Finding{Renewal: true}.With(advice.Run(advice.Renew))}, member)
-			rep.Hosts["m1"].UncheckedEtcdHosts = map[string]string{"e2": "connection refused"}
-		})
+		addToReport(rep, "e1", []engine.Finding{engine.Finding{Renewal: true}.With(advice.Run(advice.Renew))}, member)
+		rep.Hosts["m1"].UncheckedEtcdHosts = map[string]string{"e2": "connection refused"}
+		ConcludeEtcd(rep)
 		require.Empty(t, rep.Hosts["m1"].Findings)
 		fix := rep.Hosts["e1"].Findings[0].Advised()
 		require.Equal(t, !hasKey, fix.NeedsPerson())

@@ -64,7 +64,7 @@ func (c Controller) conclude(rep *engine.Report) {
 		}
 	}
 	reportEmptyMasters(rep)
-	concludeEtcd(rep)
+	ConcludeEtcd(rep)
 	c.concludeLeftOut(rep)
 	c.addFlags(rep)
 }

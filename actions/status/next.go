@@ -133,7 +133,7 @@ func (c Cluster) goalOfFindings(heldBack goal, scope advice.Scope, now time.Time
 	check := c.command(advice.Run(advice.CheckOnly))
 	hasCommand := slices.ContainsFunc(c.attention(), func(p problem) bool { return p.Advised().HasCommand() })
 	due := slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool {
-		return hasPassed(nextDue(h), now) && h.Expiry.CAs != ""
+		return hasPassed(nextDue(h), now) && mayBeMaster(h)
 	})
 	hasExpired := hasPassed(c.firstEnd(), now)
 	namesProblem := c.Error != "" || len(c.Faults)+len(c.Locks)+len(c.attention()) > 0

@@ -154,7 +154,7 @@ func (c Cluster) current() (found overview.Overview, skipped []string) {
 		case neededAttention || hasFailed:
 			found.Hosts = append(found.Hosts,
 				overview.HostCheck{Host: h.Host, Error: h.Error, Unreachable: h.Unreachable})
-		case !isWorker(h):
+		case mayBeMaster(h):
 			skipped = append(skipped, h.Host)
 		}
 	}

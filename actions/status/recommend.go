@@ -171,7 +171,7 @@ func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advi
 			lostMasters++
 		case slices.Contains(c.visit.unreachable, h.Host):
 			names = append(names, h.Host)
-		case !isWorker(h) && (h.Expiry == nil || !h.Expiry.EtcdHost):
+		case mayBeMaster(h):
 			masters++
 		}
 	}
@@ -208,5 +208,7 @@ func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advi
 		"or, if %s no longer exists, go on without it", lost))}
 }
 
-// isWorker reports whether a host was read, and has no CAs of a control plane.
-func isWorker(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.CAs == "" }
+// mayBeMaster reports whether a host is not known to be a worker or an etcd host. A worker has no fingerprint of CAs.
+func mayBeMaster(h overview.HostCheck) bool {
+	return h.Expiry == nil || h.Expiry.CAs != "" && !h.Expiry.EtcdHost
+}

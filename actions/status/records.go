@@ -88,7 +88,7 @@ func (c Cluster) evidence() identity.Evidence {
 	e.IsNameGenerated = c.hasGeneratedName()
 	for _, h := range c.Hosts {
 		e.Hosts = append(e.Hosts, h.Host)
-		if m := c.observationOf(h).Master; m.IsKnown() {
+		if m := c.observationOf(h).Master; m.IsKnown() && mayBeMaster(h) { // Two clusters may share the hosts of etcd.
 			e.Masters = append(e.Masters, m)
 		}
 	}

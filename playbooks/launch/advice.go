@@ -36,7 +36,6 @@ func (j *Job) adviserOf(r *Result) nextstep.Adviser {
 func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nextstep.Adviser {
 	o := c.opt
 	workers, _ := inventory.Members("workers")
-	etcdHosts, _ := inventory.Members("etcd")
 	adviser := nextstep.Adviser{
 		Origin:     origin,
 		Typed:      o.typedInvocation(origin.Invocation.Playbook),
@@ -45,7 +44,6 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 		Access:     o.AccessFlags(),
 		HasWorkers: len(workers) > 0,
 		Members:    membersAfter(origin.Invocation, inventory),
-		EtcdHosts:  etcdHosts,
 		Load:       c.loader(),
 		Seen:       c.seen.Load,
 		BreakLock:  o.BreakLock,
@@ -73,7 +71,8 @@ func membersAfter(in *engine.Invocation, inventory *schema.Inventory) []string {
 	}
 	masters, _ := inventory.Members("masters")
 	workers, _ := inventory.Members("workers")
-	return slices.Concat(masters, workers)
+	etcdHosts, _ := inventory.Members("etcd")
+	return slices.Concat(masters, workers, etcdHosts)
 }
 
 // AccessFlags returns the flags that a command needs to reach the hosts, followed by the rest of TypedFlags.

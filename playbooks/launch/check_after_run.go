@@ -84,7 +84,7 @@ func (j *Job) lacksKnownMaster(r *Result) bool {
 	}
 	isUnread := func(known overview.HostCheck) bool {
 		isSame := func(h overview.HostCheck) bool { return h.Host == known.Host && h.Expiry != nil }
-		isMaster := known.Expiry != nil && known.Expiry.CAs != ""
+		isMaster := known.Expiry != nil && known.Expiry.CAs != "" && !known.Expiry.EtcdHost
 		return isMaster && !slices.ContainsFunc(read, isSame) && !slices.Contains(j.docs.ExcludedByName(), known.Host)
 	}
 	known, _ := j.adviser().Recognize(r.Report, j.cluster.allRuns())

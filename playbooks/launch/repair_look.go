@@ -107,7 +107,7 @@ func (r *repair) await(ctx context.Context, ctl Control) (*Result, error) {
 // look checks the cluster once, and gives the result the route of the repair.
 func (r *repair) look(ctx context.Context, ctl Control) (*Result, error) {
 	taken := mapped(r.Steps, func(s TakenStep) *engine.Report { return s.Result.Report })
-	check, err := r.checker.Check(ctx, "", Control{Events: ctl.Events, Stop: ctl.Stop, Workers: true, Undiagnosed: true, earlier: taken})
+	check, err := r.checker.Check(ctx, "", Control{Events: ctl.Events, Stop: ctl.Stop, Workers: true, Undiagnosed: true})
 	if err != nil {
 		return nil, err
 	}

@@ -36,8 +36,6 @@ type Control struct {
 
 	// Alter changes the runner of a run before it starts, so that tests can cause faults.
 	Alter func(*engine.Runner)
-
-	earlier []*engine.Report // These are the runs of the repair that makes this check.
 }
 
 // Run makes the changes. It writes the log, records the status, and sends the messages.

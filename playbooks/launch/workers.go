@@ -29,29 +29,13 @@ func (j *Job) addWorkers(ctx context.Context, rep *engine.Report, m mode, stop <
 	}
 }
 
-// addEtcdHosts does the same for the hosts of the group etcd, if something of etcd is due, if --limit names them, or if
-// the status or an earlier run of a repair has a problem on one of them.
+// addEtcdHosts does the same for the hosts of the group etcd.
 func (j *Job) addEtcdHosts(ctx context.Context, rep *engine.Report, m mode, ctl Control) {
 	master, _ := firstChecked(rep)
-	hosts, areNamed := j.documents(m).SelectedEtcdHosts()
-	hadProblem := len(j.adviser().HostsWithProblem(hosts, rep)) > 0 || hasProblemOn(hosts, ctl.earlier)
-	certs.IncludeEtcdHosts(rep, areNamed || hadProblem, func() {
-		if unchecked := j.addHosts(ctx, rep, hosts, etcdHostProblem, m, ctl.Stop); unchecked != nil {
-			rep.Hosts[master].UncheckedEtcdHosts = unchecked
-		}
-	})
-}
-
-// hasProblemOn reports whether one of some runs has left a problem on one of some hosts.
-func hasProblemOn(hosts []string, runs []*engine.Report) bool {
-	for _, run := range runs {
-		for _, name := range hosts {
-			if h := run.Hosts[name]; h != nil && len(engine.Problems(h.Findings)) > 0 {
-				return true
-			}
-		}
+	if unchecked := j.addHosts(ctx, rep, j.documents(m).SelectedEtcdHosts(), etcdHostProblem, m, ctl.Stop); unchecked != nil {
+		rep.Hosts[master].UncheckedEtcdHosts = unchecked
 	}
-	return false
+	certs.ConcludeEtcd(rep)
 }
 
 // addHosts checks those of some hosts that a report lacks, and adds them to it. It returns why each of the others could

@@ -166,7 +166,7 @@ func TestMemberWithTheCAKeySignsForTheOthers(t *testing.T) {
 		require.True(t, s.lasts(host, name), file)
 	}
 	require.NoFileExists(t, s.PKI("m2", "etcd/ca.key"))
-	require.NotContains(t, s.ends(3, "check"), "m2", "nothing of etcd is due, so its hosts are not read")
+	require.NotContains(t, s.ends(3, "check"), "external-etcd", "only the master is still due")
 
 	// The gate would take the endpoints on the loopback address for a member that m1 has lost.
 	run := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(renewal)
@@ -210,19 +210,18 @@ func TestOneValidEndpointLetsTheAPIServerRestart(t *testing.T) {
 	require.Regexp(t, `restarted.*kube-apiserver`, s.ends(3, "run", "--yes", "--set", "force=true", "--set", "restart_all=true"))
 }
 
-func TestHealthyEtcdCausesNoLoginAndNoAlarm(t *testing.T) {
+func TestHealthyEtcdCausesNoAlarm(t *testing.T) {
 	t.Parallel()
 	rotating := serveEtcd(t, 5*time.Hour, nodetest.Day)
 	s := newSplitSandbox(t, 300*nodetest.Day, serveEtcd(t, 200*nodetest.Day, oneYear), rotating, closedEtcd)
 	s.setGroups(onlyMasters + ", etcd: {hosts: [gone]}")
 	check := s.ends(0, "check")
 	require.Contains(t, check, "not tried: etcd at 127.0.0.1:1")
-	require.NotContains(t, check, "gone")
+	require.Contains(t, check, "etcd hosts, not checked: gone")
 	metrics := s.ends(0, "check", "-o", "prometheus")
 	require.Regexp(t, `x509_cert_not_after\{.*certificate="etcd-server \(`, metrics)
 	require.NotContains(t, metrics, strings.TrimPrefix(rotating, "https://"), "its end would set off the alert")
 
-	require.Contains(t, s.ends(0, "check", "--limit", "m1,etcd"), "etcd hosts, not checked: gone")
 	require.Contains(t, s.ends(1, "check", "--limit", "gone"), "could not check gone")
 	require.Contains(t, s.ends(2, "check", "--limit", "m2"), "nothing was checked")
 }
@@ -238,7 +237,7 @@ func TestTimerReportsDueMembersAndRenewsTheMaster(t *testing.T) {
 	s.ends(0, "plan", "external-etcd") // It would sign the request that the timer has left.
 }
 
-// No handshake shows a peer certificate, so only the status knows that the member must be read again.
+// No handshake shows a peer certificate, so each check reads the members.
 func TestStatusFollowsAMemberUntilItIsRenewed(t *testing.T) {
 	t.Parallel()
 	s := newSplitSandbox(t, 300*nodetest.Day)
@@ -251,7 +250,7 @@ func TestStatusFollowsAMemberUntilItIsRenewed(t *testing.T) {
 	const problem = "m2: due to be renewed: etcd-peer"
 
 	s.leaveDays(5, "m2", "etcd/peer")
-	s.ends(3, "check", "--limit", "masters,etcd")
+	s.ends(3, "check")
 	s.ends(3, "run", "--unattended")
 	require.Contains(t, status(3), problem)
 	require.Contains(t, s.ends(3, "check"), problem)
@@ -271,11 +270,10 @@ func TestStatusFollowsAMemberUntilItIsRenewed(t *testing.T) {
 	s.leaveDays(300, "m2", "etcd/peer") // Somebody has renewed it by hand.
 	s.ends(0, "check")
 	status(0)
-	require.NotContains(t, s.ends(0, "check"), "m2", "a healthy member is not read again")
 
 	// A new server certificate says nothing about the others. A host that cannot be read stays until it leaves the group.
 	s.leaveDays(5, "m2", "etcd/server", "etcd/peer")
-	s.ends(3, "check", "--limit", "masters,etcd")
+	s.ends(3, "check")
 	s.leaveDays(300, "m2", "etcd/server")
 	nodetest.Put(t, s.Inventory, unreachable, 0o600)
 	s.ends(0, "check")
@@ -299,12 +297,12 @@ func TestClientCertificateOfAnAPIServerIsUnusedOnAMember(t *testing.T) {
 		nodetest.Put(t, s.PKI("m2", file), nodetest.Text(t, s.PKI("m1", file)), 0o600)
 	}
 	s.expire("m2", "apiserver-etcd-client")
-	s.ends(0, "check", "--limit", "masters,etcd")
+	s.ends(0, "check")
 	s.remove("m2", "etc/kubernetes/pki/apiserver-etcd-client.key")
-	s.ends(0, "check", "--limit", "masters,etcd")
+	s.ends(0, "check")
 
 	s.expire("m1", "apiserver-etcd-client")
-	s.ends(4, "check", "--limit", "masters,etcd")
+	s.ends(4, "check")
 }
 
 func TestOneRepairBringsBackAnExpiredEtcd(t *testing.T) {
@@ -317,7 +315,7 @@ func TestOneRepairBringsBackAnExpiredEtcd(t *testing.T) {
 	s.ends(0, "repair", "--yes")
 	require.True(t, s.lasts("m2", "etcd/peer.crt"))
 	require.True(t, s.lasts("m1", "apiserver-etcd-client.crt"))
-	s.ends(0, "check", "--limit", "masters,etcd")
+	s.ends(0, "check")
 }
 
 func TestGatesHoldWhileAMemberHasExpired(t *testing.T) {

@@ -29,8 +29,7 @@ func (l *Loaded) SelectedWorkers() []string {
 }
 
 // SelectedEtcdHosts returns the hosts of the group etcd that --limit selects, and that are neither masters nor workers.
-// areNamed says whether the limit names one of them, or a group with one.
-func (l *Loaded) SelectedEtcdHosts() (hosts []string, areNamed bool) {
+func (l *Loaded) SelectedEtcdHosts() (hosts []string) {
 	members, _ := l.Inventory.Members("etcd")
 	masters, _ := l.Inventory.Members("masters")
 	workers, _ := l.Inventory.Members("workers")
@@ -39,12 +38,7 @@ func (l *Loaded) SelectedEtcdHosts() (hosts []string, areNamed bool) {
 			hosts = append(hosts, name)
 		}
 	}
-	for _, pattern := range l.limit {
-		named, _ := l.Inventory.Members(pattern.Value) // A name with "!" has no members.
-		isEtcdHost := func(name string) bool { return slices.Contains(hosts, name) }
-		areNamed = areNamed || pattern.Value != "all" && slices.ContainsFunc(named, isEtcdHost)
-	}
-	return hosts, areNamed
+	return hosts
 }
 
 // ChangesWorkers reports whether the playbook is a shipped one that renews certificates on hosts besides the masters.
@@ -85,8 +79,7 @@ func (l *Loaded) CheckOfWorkers(workers []string, dueWithin string) (*Loaded, er
 	if missing, isSet := l.set["missing"]; isSet { // Otherwise a file that the site does without would be reported.
 		check.set["missing"] = missing
 	}
-	members, _ := l.SelectedEtcdHosts()
-	if verify, isSet := l.set["verify_served"]; isSet && slices.Contains(members, workers[0]) {
+	if verify, isSet := l.set["verify_served"]; isSet && slices.Contains(l.SelectedEtcdHosts(), workers[0]) {
 		check.set["verify_served"] = verify
 	}
 	return check, nil

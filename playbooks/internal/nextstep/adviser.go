@@ -40,8 +40,7 @@ type Adviser struct {
 
 	HasWorkers bool // The inventory has a group of workers.
 
-	Members   []string // The status keeps what it knows of these hosts, even if the run has not seen them.
-	EtcdHosts []string // It keeps these only while they have a problem, because a check does not read healthy ones again.
+	Members []string // The status keeps what it knows of these hosts, even if the run has not seen them.
 
 	BeyondLimit *engine.Report // It is a check of the masters that --limit leaves out, or nil.
 
@@ -124,21 +123,6 @@ func (a Adviser) Recognize(rep *engine.Report, runs history.Runs) (known status.
 	return known, slices.Concat(seen.Keys(), history.ClusterOf(a.Origin.Invocation))
 }
 
-// HostsWithProblem returns those of some hosts that have a problem in the stored status of a report's cluster.
-func (a Adviser) HostsWithProblem(hosts []string, rep *engine.Report) []string {
-	if len(hosts) == 0 {
-		return nil
-	}
-	known, _ := a.Recognize(rep, nil)
-	var withProblem []string
-	for _, host := range hosts {
-		if known.HasProblemOn(host, time.Now()) {
-			withProblem = append(withProblem, host)
-		}
-	}
-	return withProblem
-}
-
 // seenIn returns the cluster as a report shows it. If the report is nil, only the cluster's key is known.
 func (a Adviser) seenIn(rep *engine.Report) status.Cluster {
 	seen := status.Failed(a.Origin.Invocation, "", time.Now())
@@ -203,7 +187,7 @@ func exists(file string) bool {
 func (a Adviser) Status(end Ending) status.Cluster {
 	a.Access = command.New(a.Access...).Absolute().Words()
 	found := a.found(end)
-	found.SetMembers(slices.Concat(a.Members, a.HostsWithProblem(a.EtcdHosts, end.Report)))
+	found.SetMembers(a.Members)
 	if a.IsOfFleet && a.Origin.Resumes+a.Origin.Undoes == "" { // Those two take the overlays from a log.
 		found.SetFleet(a.Origin.Invocation.SiteOverlays)
 	}
