@@ -133,7 +133,7 @@ func (r *repair) propose(ctx context.Context, step advice.Step) (p proposal, err
 	}
 	o, run := r.options(), step.Advice
 	o.Limit, run.Limit = run.Limit, "" // The advice has the whole limit.
-	if p.job, err = r.loadStep(ctx, run, o); err != nil {
+	if p.job, err = r.site.loadStep(ctx, run, o, r.Check.Report); err != nil {
 		return p, err
 	}
 	p.job.origin.Repair = r.site.adviser().Repair()

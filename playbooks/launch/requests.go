@@ -9,17 +9,18 @@ import (
 	"time"
 
 	"certbook/actions/certs/overview"
+	"certbook/engine"
 	"certbook/schema/advice"
 )
 
 // defaultRequestDir is the default of the variable exchange. It is in the current directory, where a person finds it.
 const defaultRequestDir = "certbook-requests"
 
-// loadStep loads the run of a step. The requests that another host signs in the same run are kept in the run
-// directory, unless the user has chosen a place for requests or has to have some signed.
-func (r *repair) loadStep(ctx context.Context, run advice.Advice, o Options) (*Job, error) {
-	job, err := r.site.loadAdvised(ctx, run, o)
-	if err != nil || !run.Runs(advice.Kubelets, advice.Extend, advice.ExternalEtcd) || r.personHandlesRequests() {
+// loadStep loads a run that a repair or a timer starts by itself after a check. The requests that another host signs in
+// the same run are kept in the run directory, unless the user has chosen a place for requests or has to have some signed.
+func (j *Job) loadStep(ctx context.Context, run advice.Advice, o Options, check *engine.Report) (*Job, error) {
+	job, err := j.loadAdvised(ctx, run, o)
+	if err != nil || !run.Runs(advice.Kubelets, advice.Extend, advice.ExternalEtcd) || personHandlesRequests(check) {
 		return job, err
 	}
 	plan, err := job.Compile()
@@ -32,13 +33,13 @@ func (r *repair) loadStep(ctx context.Context, run advice.Advice, o Options) (*J
 	}
 	dir := filepath.Join(o.RunDir, "requests", o.Name)
 	run.Set = advice.Join(append(run.Set.List(), "exchange="+strconv.Quote(dir))...)
-	return r.site.loadAdvised(ctx, run, o)
+	return j.loadAdvised(ctx, run, o)
 }
 
 // personHandlesRequests reports whether no master has the key of the cluster's CA, or the default directory is in use already.
-func (r *repair) personHandlesRequests() bool {
+func personHandlesRequests(check *engine.Report) bool {
 	canSign := false
-	for _, h := range overview.New(r.Check.Report, time.Now()).Hosts {
+	for _, h := range overview.New(check, time.Now()).Hosts {
 		if h.Expiry == nil {
 			continue
 		}
