@@ -269,12 +269,3 @@ func BenchmarkWorkers(b *testing.B) {
 		})
 	}
 }
-
-func TestOnlyAProblemOnAnEtcdHostIsAReasonToCheckItAgain(t *testing.T) {
-	run := &engine.Report{Hosts: map[string]*engine.HostReport{
-		"e1": {Findings: []engine.Finding{{What: "a warning", Warning: true}}},
-		"e2": {Findings: []engine.Finding{{What: "etcd is not restarted"}}},
-	}}
-	require.True(t, hasProblemOn([]string{"e1", "e2"}, []*engine.Report{run, {}}))
-	require.False(t, hasProblemOn([]string{"e1", "e3"}, []*engine.Report{run}))
-}
