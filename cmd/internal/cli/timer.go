@@ -26,10 +26,14 @@ import (
 )
 
 func installTimerCommand(std streams) *cobra.Command {
+	return timerInstaller(std, timer.Timer{Dir: timer.Dir, Run: timer.Run, Env: timer.Environment()})
+}
+
+// timerInstaller returns install-timer for the machine that unit describes.
+func timerInstaller(std streams, unit timer.Timer) *cobra.Command {
 	var docs documents
 	var opt options
 	var print bool
-	unit := timer.Timer{Dir: timer.Dir, Run: timer.Run, Env: timer.Environment()}
 	cmd := &cobra.Command{
 		Use:   "install-timer [FLEET] [PLAYBOOK]",
 		Short: "Renew certificates regularly with a systemd timer",
@@ -41,8 +45,8 @@ Install it on each control-plane node, or with -i on one machine for all of
 them. The timers do not start together, and a run waits while another one is
 working on the cluster.
 
-A timer with the same --name is replaced, so repeat all flags that it needs.
-The command names those that are lost, and prints the old command.
+A timer with the same --name gets the new values. That is refused if it is for
+another cluster or playbook, or would lose a flag.
 
 If you have configured a maintenance window, the timer is scheduled inside it.
 Times that can miss the window, or the days of renew_before, are refused.
@@ -92,7 +96,12 @@ anything. The exit code is 3 if something is missing.`,
 				fmt.Fprint(std.out, unit)
 				return nil
 			}
-			warnOfReplacedTimer(std.err, unit)
+			if err := checkReplacedTimer(cmd.Context(), std, cmd.Flags(), unit, &windows); err != nil {
+				return err
+			}
+			if kept := unit.KeepEnv(); kept != nil {
+				fmt.Fprintf(std.err, "the timer keeps its %s; to drop that, uninstall it first\n", strings.Join(kept, ", "))
+			}
 			if err := unit.Install(cmd.Context()); err != nil {
 				return rootHint(err)
 			}
@@ -131,8 +140,10 @@ func uninstallTimerCommand(std streams) *cobra.Command {
 	return cmd
 }
 
+const defaultTimerName = "certbook"
+
 func timerNameFlag(f *pflag.FlagSet, unit *timer.Timer) {
-	f.StringVar(&unit.Name, "name", "certbook", "`name` of the units; to have several timers, give each its own")
+	f.StringVar(&unit.Name, "name", defaultTimerName, "`name` of the units; to have several timers, give each its own")
 }
 
 // checkTimer returns an error for what would fail at night, such as documents that do not

@@ -44,6 +44,27 @@ func (w *timerWindows) fitTimer(notices io.Writer, unit *timer.Timer, calendarIs
 	return w.check(notices, []schedule.Schedule{chosen})
 }
 
+// givenTimes is the reverse of fitTimer: it returns the --calendar and --delay with which a timer was installed. Times
+// that can miss the windows are not worth keeping, and count as not given.
+func (w *timerWindows) givenTimes(installed []schedule.Schedule) (flags []timerFlag) {
+	if len(installed) == 0 {
+		return nil
+	}
+	times, now := installed[0], time.Now()
+	usual := schedule.Schedule{Calendar: timer.Calendar, Delay: timer.Delay}
+	fit, _ := w.Judge(times, now)
+	if fit == schedule.Never || fit == schedule.Sometimes || times == w.Choose(usual, true, true, now) {
+		return nil
+	}
+	if times != w.Choose(schedule.Schedule{Calendar: usual.Calendar, Delay: times.Delay}, true, false, now) {
+		flags = append(flags, timerFlag{"calendar", times.Calendar})
+	}
+	if times != w.Choose(schedule.Schedule{Calendar: times.Calendar, Delay: usual.Delay}, false, true, now) {
+		flags = append(flags, timerFlag{"delay", times.Delay})
+	}
+	return flags
+}
+
 // checkInstalled judges the timers in a directory that run the same documents as the arguments of this command.
 func (w *timerWindows) checkInstalled(notices io.Writer, dir string, docs documents, args ...string) error {
 	var schedules []schedule.Schedule
