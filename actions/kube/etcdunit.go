@@ -20,7 +20,7 @@ func (l Layout) etcdUnit(name string) (Manifest, bool) {
 	m.Component = Etcd
 	m.Args = append(process.EtcdFlags(m.variables), m.Args...)
 	if file := m.Args.Value("config-file"); file != "" {
-		m.environment = append(m.environment, file)
+		m.sources = append(m.sources, file)
 		if settings := etcdConfiguration(l.data(file)); settings != nil { // With this file, etcd ignores its flags and variables.
 			m.Args = append(Args{"--config-file=" + file}, settings...)
 		}
@@ -36,7 +36,7 @@ func (l Layout) EtcdUnits() []Manifest {
 		return nil
 	}
 	units := []Manifest{l.Etcd.Unit}
-	for _, m := range l.unitsNamedLikeEtcd() {
+	for _, m := range l.unitsNamedLikeEtcd(false) {
 		readsCA := slices.ContainsFunc(m.Reads(), func(r Read) bool { return path.Clean(r.Path) == dir.CA() })
 		// A unit for backups may read the member's environment file, and then seems to listen at its address.
 		hasOwnAddress := m.ClientURL() != "" && !slices.ContainsFunc(units, func(u Manifest) bool { return u.ClientURL() == m.ClientURL() })
@@ -48,12 +48,12 @@ func (l Layout) EtcdUnits() []Manifest {
 }
 
 // unitsNamedLikeEtcd returns the units whose names begin with etcd, each read as if it ran etcd.
-func (l Layout) unitsNamedLikeEtcd() (units []Manifest) {
+func (l Layout) unitsNamedLikeEtcd(withTemplates bool) (units []Manifest) {
 	var names []string
 	for _, f := range l.files {
 		name, isService := strings.CutSuffix(path.Base(f.Path), ".service")
 		isTemplate := strings.HasSuffix(name, "@")
-		if isService && !isTemplate && strings.HasPrefix(name, Etcd) {
+		if isService && (withTemplates || !isTemplate) && strings.HasPrefix(name, Etcd) {
 			names = append(names, name)
 		}
 	}
@@ -81,6 +81,8 @@ func etcdConfiguration(data []byte) Args {
 		add(file, "client-transport-security", file)
 		add("peer-"+file, "peer-transport-security", file)
 	}
+	add("auto-tls", "client-transport-security", "auto-tls")
+	add("peer-auto-tls", "peer-transport-security", "auto-tls")
 	for _, setting := range []string{"name", "initial-cluster", "listen-client-urls", "advertise-client-urls", "listen-metrics-urls",
 		"listen-client-http-urls", "listen-peer-urls", "initial-advertise-peer-urls"} {
 		add(setting, setting)

@@ -51,7 +51,14 @@ type Manifest struct {
 	program     string               // of a unit
 	environment []string             // environment files of a unit
 	variables   map[string]string    // environment variables of the unit or the container
+
+	sources            []string // the patterns of all files that were looked for to understand a unit
+	definition         []string // the unit file, its drop-ins, and the environment files that exist or have to
+	unknownEnvironment string   // an environment file whose path has a specifier with an unknown value
 }
+
+// Variable returns the value of an environment variable of the component, or "".
+func (m Manifest) Variable(name string) string { return m.variables[name] }
 
 type httpProbe struct{ scheme, host, port, path string }
 

@@ -90,7 +90,9 @@ func (l Layout) certainNodeName() Node {
 		return Node{}
 	}
 	override := strings.ToLower(l.Kubelet.Args.Value("hostname-override"))
-	if dnsName().MatchString(override) { // Otherwise the flag is missing, or a variable of systemd.
+	unit, _ := l.unit("kubelet")
+	mayBeHostName := slices.Contains(unit.sources, kernelHostname) // The unit has the specifier %H or %l.
+	if dnsName().MatchString(override) && !mayBeHostName {
 		return Node{Name: override, From: "--hostname-override"}
 	}
 	if hosts := l.hostNames(); len(hosts) > 0 && l.wasSetUpAs(hosts[0].Name) && l.isNamedAfterHost() {

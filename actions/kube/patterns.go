@@ -54,7 +54,7 @@ func (l Layout) neededPatterns() []string {
 		needed = append(needed, path.Join(l.ManifestsDir, "*"))
 	}
 	unit, _ := l.unit("kubelet")
-	needed = append(needed, unit.environment...)
+	needed = append(needed, unit.sources...)
 	needed = append(needed, l.filesOfKubeconfigs()...)
 	for _, pattern := range []string{"*.crt", "*.key", "*.pub", "*.pem", "etcd/*.crt", "etcd/*.key"} {
 		needed = append(needed, l.pki(pattern))
@@ -62,7 +62,7 @@ func (l Layout) neededPatterns() []string {
 	needed = append(needed, l.unlinked()...)
 	needed = append(needed, kubelet.ServingCert)
 	needed = append(needed, l.filesOfEtcdUnits()...)
-	for _, m := range append(slices.Clip(l.Pods.Manifests), l.Etcd.Unit) {
+	for _, m := range append(slices.Clip(l.Pods.Manifests), l.possibleEtcdUnit()) {
 		needed = append(needed, l.filesOfComponent(m)...)
 	}
 	for _, f := range l.files {
@@ -87,13 +87,23 @@ func (l Layout) filesOfKubeconfigs() (files []string) {
 	return files
 }
 
+// possibleEtcdUnit returns etcd.service, unless kubeadm has set up etcd on this host. Only its files show at which
+// addresses it listens, and so whether the API server uses it.
+func (l Layout) possibleEtcdUnit() Manifest {
+	if l.hasEtcdOfKubeadm() {
+		return Manifest{}
+	}
+	unit, _ := l.etcdUnit(Etcd)
+	return unit
+}
+
 // filesOfEtcdUnits returns what belongs to an etcd that runs as a systemd unit, but is named by none of its flags.
 func (l Layout) filesOfEtcdUnits() []string {
 	files := []string{l.Etcd.Unit.variables[etcdctlCert]}
 	if dir := l.EtcdDir(); dir != "" {
 		files = append(files, dir.KeyOf(dir.CA()))
-		for _, unit := range l.unitsNamedLikeEtcd() {
-			files = append(files, unit.environment...)
+		for _, unit := range l.unitsNamedLikeEtcd(false) {
+			files = append(files, unit.sources...)
 		}
 	}
 	return files
@@ -102,12 +112,15 @@ func (l Layout) filesOfEtcdUnits() []string {
 // filesOfComponent returns the environment files, configuration files, certificates and keys of a component.
 func (l Layout) filesOfComponent(m Manifest) []string {
 	configurations, _ := l.configurations(m)
-	files := slices.Concat(m.environment, configurations)
+	files := slices.Concat(m.sources, configurations)
 	for _, r := range l.Reads(m) {
 		files = append(files, r.Path, l.clientFile(r.Path))
 	}
 	return files
 }
+
+// wildcards are the characters that make a path a glob pattern.
+const wildcards = "*?["
 
 // covered reports whether one of the patterns equals or matches wanted, which is a path or another pattern.
 func covered(wanted string, patterns []string) bool {
@@ -115,8 +128,8 @@ func covered(wanted string, patterns []string) bool {
 		if pattern == wanted {
 			return true
 		}
-		prefix, _, hasWildcard := strings.Cut(pattern, "*")
-		if !hasWildcard || !strings.HasPrefix(wanted, prefix) { // Most patterns end here, which is faster than path.Match.
+		first := strings.IndexAny(pattern, wildcards)
+		if first < 0 || !strings.HasPrefix(wanted, pattern[:first]) { // Most patterns end here, which is faster than path.Match.
 			return false
 		}
 		matches, err := path.Match(pattern, wanted)

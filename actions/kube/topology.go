@@ -14,9 +14,8 @@ import (
 
 // etcdTopology finds out from the API server's flags which etcd it uses.
 func (l Layout) etcdTopology() EtcdTopology {
-	member, hasPod := l.Pods.Component(Etcd)
-	// A host whose manifest of etcd was moved away still has the certificate.
-	hasEtcdOfKubeadm := hasPod || l.Exists(l.pki("etcd/server.crt"))
+	member, _ := l.Pods.Component(Etcd)
+	hasEtcdOfKubeadm := l.hasEtcdOfKubeadm()
 	var unit Manifest
 	if !hasEtcdOfKubeadm {
 		if m, ok := l.etcdUnit(Etcd); ok {
@@ -40,6 +39,13 @@ func (l Layout) etcdTopology() EtcdTopology {
 		topology.Unit = unit
 	}
 	return topology
+}
+
+// hasEtcdOfKubeadm reports whether kubeadm has set up etcd on this host. If its manifest was moved away, the host still
+// has the certificate.
+func (l Layout) hasEtcdOfKubeadm() bool {
+	_, hasPod := l.Pods.Component(Etcd)
+	return hasPod || l.Exists(l.pki("etcd/server.crt"))
 }
 
 // includesThisHost reports whether one of the URLs leads to the host of an API server and a member of etcd.

@@ -15,12 +15,23 @@ func unitPatterns(name string) []string { return process.Unit{Name: name + ".ser
 // arguments.
 func (l Layout) unit(component string) (Manifest, bool) {
 	m := Manifest{Component: component, Unit: component + ".service"}
-	s, files := process.Unit{Name: m.Unit}.Read(l.matching)
+	s, files := process.Unit{Name: m.Unit}.Read(func(patterns ...string) []process.File {
+		m.sources = append(m.sources, patterns...)
+		return l.matching(patterns...)
+	})
 	if len(files) == 0 {
 		return m, false
 	}
+	m.definition = files
 	for _, file := range s.EnvironmentFiles {
 		m.environment = append(m.environment, file.Path)
+		isPattern := strings.ContainsAny(file.Path, wildcards)
+		switch {
+		case file.IsUnknown:
+			m.unknownEnvironment = file.Path
+		case l.Exists(file.Path), !file.IsOptional && !isPattern:
+			m.definition = append(m.definition, file.Path)
+		}
 	}
 	m.Path = files[0]
 	m.Args = commandArgs(s.Command(), nil)

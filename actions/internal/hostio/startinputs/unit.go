@@ -122,8 +122,7 @@ func (p *process) readDefinition(
 			in.format, in.need = anyPath, optional
 		}
 		inputs = append(inputs, in)
-		hasSpecifier := strings.Contains(file.Path, "%")
-		isKnown = isKnown && !hasSpecifier
+		isKnown = isKnown && !file.IsUnknown
 	}
 	return s, inputs, isKnown
 }

@@ -22,11 +22,16 @@ type Unit struct {
 // fileName returns the name of the unit file. An instance of a template has that of the template.
 func (u Unit) fileName() string { return path.Base(cmp.Or(u.LoadedFile, u.Name)) }
 
+// isInUsualDirectory is false for a unit that is generated, transient, or a user's.
+func (u Unit) isInUsualDirectory() bool {
+	return u.LoadedFile == "" || strings.Contains(u.LoadedFile, "/systemd/system/")
+}
+
 // Patterns returns the glob patterns of the unit file and its drop-ins, in the order of their precedence.
 func (u Unit) Patterns() (patterns []string) {
 	dirs := unitfile.Dirs[:]
-	if u.LoadedFile != "" && !strings.Contains(u.LoadedFile, "/systemd/system/") {
-		dirs = []string{path.Dir(u.LoadedFile)} // The unit is generated, transient, or a user's.
+	if !u.isInUsualDirectory() {
+		dirs = []string{path.Dir(u.LoadedFile)}
 	}
 	for _, dir := range dirs {
 		patterns = append(patterns, path.Join(dir, u.fileName()), path.Join(dir, u.Name+".d/*.conf"))
@@ -49,6 +54,7 @@ func (u Unit) Read(read Reader) (s unitfile.Service, paths []string) {
 		return s, nil
 	}
 	delete(byName, u.fileName())
+	s.Specifier = u.specifiers(unitFile.Path, read)
 	s.Read(unitFile.Data)
 	paths = []string{unitFile.Path}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
@@ -58,7 +64,9 @@ func (u Unit) Read(read Reader) (s unitfile.Service, paths []string) {
 
 	var environmentFiles []string
 	for _, file := range s.EnvironmentFiles {
-		environmentFiles = append(environmentFiles, file.Path)
+		if !file.IsUnknown {
+			environmentFiles = append(environmentFiles, file.Path)
+		}
 	}
 	for _, file := range read(environmentFiles...) {
 		s.ReadEnvironment(file.Data)

@@ -32,14 +32,18 @@ type Service struct {
 	User             string
 	MountPoints      []string // Below these paths, the service sees other files than the host does.
 
+	// Specifier returns what a specifier such as %H stands for. One that it does not know stays as it is. It may be nil.
+	Specifier func(specifier string) (value string, isKnown bool)
+
 	expanded   int      // total size of expanded variables
-	specifiers []string // such as %H, from the command and the variables of the unit files
+	specifiers []string // those that are unknown
 }
 
 // EnvironmentFile is a file with variables for a service.
 type EnvironmentFile struct {
 	Path       string
 	IsOptional bool // The service also starts without it.
+	IsUnknown  bool // Path has a specifier whose value is unknown.
 }
 
 // Read applies the settings of a unit file or drop-in.
@@ -49,14 +53,15 @@ func (s *Service) Read(data []byte) {
 		value = strings.TrimSpace(value)
 		switch strings.TrimSpace(key) {
 		case "ExecStart":
-			s.Start = s.withPercentSigns(value) // An empty value resets the command.
+			s.Start = s.withSpecifiers(value) // An empty value resets the command.
 		case "Environment":
-			for _, word := range Words(s.withPercentSigns(value)) {
-				s.set(word)
+			for _, word := range Words(value) {
+				s.set(s.withSpecifiers(word))
 			}
 		case "EnvironmentFile":
-			if file, isOptional := strings.CutPrefix(value, "-"); path.IsAbs(file) {
-				s.EnvironmentFiles = append(s.EnvironmentFiles, EnvironmentFile{path.Clean(file), isOptional})
+			file, isOptional := strings.CutPrefix(s.withSpecifiers(value), "-")
+			if isUnknown := s.hasUnknownSpecifier(file); isUnknown || path.IsAbs(file) {
+				s.EnvironmentFiles = append(s.EnvironmentFiles, EnvironmentFile{path.Clean(file), isOptional, isUnknown})
 			} else if value == "" {
 				s.EnvironmentFiles = nil
 			}
@@ -81,15 +86,23 @@ func (s *Service) Read(data []byte) {
 	}
 }
 
+// maxSpecifier is the length of the longest value of a specifier. It keeps a damaged host name from filling the memory.
+const maxSpecifier = 255
+
 // specifier matches what systemd replaces in a unit file, but not in an environment file. Before any other character,
 // a percent sign stands for itself.
 var specifier = lazy.Regexp(`%[%A-Za-z0-9]`)
 
-// withPercentSigns replaces each %% in a setting by a percent sign, and notes the specifiers.
-func (s *Service) withPercentSigns(value string) string {
+// withSpecifiers replaces the specifiers in a setting by their values, and notes those that are unknown.
+func (s *Service) withSpecifiers(value string) string {
 	return specifier().ReplaceAllStringFunc(value, func(found string) string {
 		if found == "%%" {
 			return "%"
+		}
+		if s.Specifier != nil {
+			if known, isKnown := s.Specifier(found); isKnown && len(known) <= maxSpecifier {
+				return known
+			}
 		}
 		if !slices.Contains(s.specifiers, found) {
 			s.specifiers = append(s.specifiers, found)
@@ -98,12 +111,15 @@ func (s *Service) withPercentSigns(value string) string {
 	})
 }
 
-// IsLiteral reports whether systemd passes these words of the command as they are. It replaces specifiers and escapes,
-// which this package leaves alone.
+// IsLiteral reports whether systemd passes these words of the command as they are. It replaces escapes and the
+// unknown specifiers, which this package leaves alone.
 func (s *Service) IsLiteral(words []string) bool {
 	line := strings.Join(words, " ")
-	isInLine := func(text string) bool { return strings.Contains(line, text) }
-	return !isInLine(`\`) && !slices.ContainsFunc(s.specifiers, isInLine)
+	return !strings.Contains(line, `\`) && !s.hasUnknownSpecifier(line)
+}
+
+func (s *Service) hasUnknownSpecifier(text string) bool {
+	return slices.ContainsFunc(s.specifiers, func(unknown string) bool { return strings.Contains(text, unknown) })
 }
 
 // ReadEnvironment applies the variables of an environment file.
