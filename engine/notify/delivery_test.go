@@ -72,6 +72,18 @@ func TestRefusedWithStatus200(t *testing.T) {
 	}
 }
 
+func TestRefusedByLark(t *testing.T) {
+	const bot, refused = "/open-apis/bot/v2/hook/0b7c1c6e", `{"code": 19024, "data": {}, "msg": "Key Words Not Found"}`
+	send := func(path, answer string) error {
+		url := serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, answer) })
+		return config(t, "- webhook: %s", url+path).Send(t.Context(), message)[0].Err
+	}
+	require.EqualError(t, send(bot, refused), `the server has not taken it: "code 19024: Key Words Not Found"`)
+	require.NoError(t, send(bot, `{"code": 0, "data": {}, "msg": "success"}`))
+	require.NoError(t, send(bot, `{"StatusCode": 0, "StatusMessage": "success"}`))
+	require.NoError(t, send("/hook?next="+bot, `{"code": 200, "msg": "ok"}`), "other services have other codes")
+}
+
 func numbered(n int) *Message {
 	m := message
 	m.ID = fmt.Sprint(n)

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"os"
 	"slices"
 	"strconv"
@@ -67,7 +68,7 @@ func (c *Channel) try(ctx context.Context, m Message, body []byte) (request.Resp
 	resp, err := sendUnlessUnreachable(ctx, req)
 	switch {
 	case resp.Status/100 == 2: // The status counts even if the rest of the answer is lost.
-		if why, isRefused := refusal(resp.Body); isRefused {
+		if why, isRefused := refusal(req.URL, resp.Body); isRefused {
 			return resp, fmt.Errorf("the server has not taken it: %q", c.excerpt(why))
 		}
 		return resp, nil
@@ -99,8 +100,11 @@ func sendUnlessUnreachable(ctx context.Context, req request.Request) (request.Re
 }
 
 // refusal returns the reason in the answers of services that have the status 200 whatever happens:
-// the connectors of Teams, Slack's Web API, DingTalk and WeCom.
-func refusal(body []byte) (why string, isRefused bool) {
+// the connectors of Teams, Slack's Web API, DingTalk, WeCom and Lark.
+func refusal(webhook string, body []byte) (why string, isRefused bool) {
+	if isOfLark(webhook) {
+		return refusalOfLark(body)
+	}
 	answer := struct {
 		OK      bool        `json:"ok"`
 		Error   string      `json:"error"`
@@ -118,6 +122,24 @@ func refusal(body []byte) (why string, isRefused bool) {
 		return fmt.Sprintf("errcode %s: %s", answer.Code, answer.Message), true
 	}
 	return answer.Error, !answer.OK
+}
+
+// isOfLark reports whether a webhook is a bot of Lark or Feishu. Only there is a code other than 0 a refusal; other
+// services answer with a code such as 200. A site may have its own host name for Lark, or a proxy with a prefix.
+func isOfLark(webhook string) bool {
+	address, err := url.Parse(webhook)
+	return err == nil && strings.Contains(address.Path, "/open-apis/bot/")
+}
+
+func refusalOfLark(body []byte) (why string, isRefused bool) {
+	answer := struct {
+		Code    json.Number `json:"code"`
+		Message string      `json:"msg"`
+	}{Code: "0"}
+	if json.Unmarshal(body, &answer) != nil || answer.Code == "0" {
+		return "", false
+	}
+	return fmt.Sprintf("code %s: %s", answer.Code, answer.Message), true
 }
 
 // sign adds the headers of Standard Webhooks.
