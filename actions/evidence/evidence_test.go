@@ -112,6 +112,19 @@ func TestText(t *testing.T) {
 	}
 }
 
+func TestEachFailureHasAMessage(t *testing.T) {
+	rolledBack := view{Hosts: []string{"m1"}, Steps: []step{
+		{Host: "m1", ID: "one", Status: engine.StatusReverted},
+		{Host: "m1", ID: "test", Status: engine.StatusFailed, Reason: "exit status 1"},
+	}}
+	var text strings.Builder
+	require.NoError(t, junit(&text, rolledBack))
+	require.Contains(t, text.String(), `<failure message="the step was rolled back">`)
+	for name, e := range scenes() {
+		require.NotContains(t, write(t, e, "junit"), `<failure message=""`, name)
+	}
+}
+
 // TestTimeline has a master whose certificates have expired, one where they are due, and a good one.
 func TestTimeline(t *testing.T) {
 	v := scenes()["check"].view()

@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -54,8 +55,10 @@ func junit(w io.Writer, v view) error {
 			}
 			c := testCase{Class: host + ".steps", Name: step.ID, Time: seconds(step.Took)}
 			switch step.Status {
-			case engine.StatusFailed, engine.StatusReverted:
-				c.Failure = &reason{Message: step.Reason}
+			case engine.StatusFailed:
+				c.Failure = &reason{Message: cmp.Or(step.Reason, "the step has failed")}
+			case engine.StatusReverted:
+				c.Failure = &reason{Message: cmp.Or(step.Reason, "the step was rolled back"), Text: v.Failures}
 			case engine.StatusSkipped, engine.StatusPending:
 				c.Skipped = &reason{Message: step.Reason}
 			}
@@ -68,7 +71,7 @@ func junit(w io.Writer, v view) error {
 			}
 			c := testCase{Class: host + ".certificates", Name: cert.Name, Time: seconds(0)}
 			if cert.Tone != good {
-				c.Failure = &reason{Message: cert.State, Text: cert.Reason}
+				c.Failure = &reason{Message: cmp.Or(cert.State, "needs attention"), Text: cert.Reason}
 				if !cert.Ends.IsZero() {
 					c.Failure.Text = "expiry: " + display.Until(cert.Ends, v.Time)
 				}

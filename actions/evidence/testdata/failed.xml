@@ -25,10 +25,10 @@
   <testsuite name="m2" tests="18" failures="13" errors="0" skipped="0" time="8.200" timestamp="2026-11-24T08:00:29">
     <testcase classname="m2.steps" name="expiry" time="0.600"></testcase>
     <testcase classname="m2.steps" name="backup" time="0.700">
-      <failure message=""></failure>
+      <failure message="the step was rolled back">m2: restart: kube-scheduler: not healthy after 5m: connection refused</failure>
     </testcase>
     <testcase classname="m2.steps" name="renew" time="1.900">
-      <failure message=""></failure>
+      <failure message="the step was rolled back">m2: restart: kube-scheduler: not healthy after 5m: connection refused</failure>
     </testcase>
     <testcase classname="m2.steps" name="restart" time="5.000">
       <failure message="restart: kube-scheduler: not healthy after 5m: connection refused"></failure>
