@@ -225,6 +225,13 @@ func (a *findWork) findCertificates(ctx context.Context, p engine.Probe, layout 
 	}
 	a.layout, a.found = layout, found
 	external := a.dueWithExternalCA(layout, found, now)
+	if isOnlyEtcdClient(layout, external) && isLeftToExternalEtcd(ctx, p, found) {
+		warning, err := leaveClient(external[0], now)
+		if err != nil {
+			return work{}, nil, err
+		}
+		external, warnings = nil, append(warnings, warning)
+	}
 	for _, f := range external {
 		out.External = append(out.External, f.Name)
 		out.NeedsBackup = true
@@ -302,10 +309,9 @@ func (a *findWork) dueWithExternalCA(layout kube.Layout, found []kube.Found, now
 }
 
 // leavesEtcdToPerson reports whether a timer renews the master although its client certificate for an external etcd is due.
-// That needs another playbook, which the timer does not start.
+// That needs another playbook, or the owner of etcd's CA.
 func (a *findWork) leavesEtcdToPerson(layout kube.Layout, external []kube.Found, now time.Time) bool {
-	isOnlyClient := len(external) == 1 && external[0].Name == catalog.APIToEtcd && layout.Etcd.External
-	return a.operator.Unattended && isOnlyClient && external[0].State(now, 0) == kube.OK
+	return a.operator.Unattended && isOnlyEtcdClient(layout, external) && external[0].State(now, 0) == kube.OK
 }
 
 // cannotWaitFor reports whether the target is a problem, or becomes one, while all the other certificates still

@@ -147,7 +147,7 @@ func (c Cluster) goalOfFindings(heldBack goal, scope advice.Scope, now time.Time
 	case hasCommand, c.Urgency(now) == certs.Fine:
 		return goal{}
 	case due >= 0:
-		next = c.renewal(threshold.Of(c.Hosts[due].Expiry)).After(display.Message("renew the certificates that are due"))
+		next = c.renewal(threshold.Of(c.Hosts[due].Expiry), now).After(display.Message("renew the certificates that are due"))
 		if namesProblem {
 			next.Text = display.Message("once that is solved, renew the certificates")
 		}
@@ -160,12 +160,30 @@ func (c Cluster) goalOfFindings(heldBack goal, scope advice.Scope, now time.Time
 }
 
 // renewal returns the command that renews what is due within some time. The old command may have that threshold itself.
-func (c Cluster) renewal(before time.Duration) advice.Advice {
+func (c Cluster) renewal(before time.Duration, now time.Time) advice.Advice {
 	renewal := threshold.Renew(before)
-	if set := renewal.Set.List(); len(set) > 0 && slices.Contains(c.choiceFor(advice.Renew).First.Set, set[0]) {
+	if c.isEtcdDueBy(now.Add(before)) { // It comes first, as in a timer.
+		renewal.Playbook = advice.ExternalEtcd
+	}
+	if set := renewal.Set.List(); len(set) > 0 && slices.Contains(c.choiceFor(renewal.Playbook).First.Set, set[0]) {
 		renewal.Set = ""
 	}
 	return c.command(renewal)
+}
+
+// isEtcdDueBy reports whether external-etcd can renew a certificate of the cluster that ends by some time.
+func (c Cluster) isEtcdDueBy(horizon time.Time) bool {
+	var hosts []certs.Expiry
+	for _, h := range c.Hosts {
+		if h.Expiry != nil {
+			hosts = append(hosts, *h.Expiry)
+		}
+	}
+	renewed, _ := certs.RenewedByExternalEtcd(hosts)
+	return slices.ContainsFunc(renewed, func(cert certs.Certificate) bool {
+		end, err := time.Parse(time.RFC3339, cert.NotAfter)
+		return err == nil && end.Before(horizon)
+	})
 }
 
 // fixOf returns the fix to show beside a problem. It is "" if an unfinished run would refuse that, or if it would
