@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"certbook/actions/controller"
 	"certbook/actions/internal/model/diagnosis"
 	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
@@ -32,7 +33,7 @@ func ScopeOf(in *engine.Invocation) advice.Scope {
 }
 
 // DefaultExchange is the default of --exchange, which an advised command does not have to name.
-const DefaultExchange = "certbook-exchange"
+const DefaultExchange = controller.DefaultKeyDirectory
 
 // SettingsOf returns the settings with which a run was started.
 func SettingsOf(in *engine.Invocation) advice.Settings {

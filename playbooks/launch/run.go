@@ -87,7 +87,9 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 	})
 	runner.Earlier = earlierAttempts
 	runner.Warnings = *m.warnings
+	hadKeyDirectory := j.keyDirectory().Exists()
 	r := j.execute(ctx, runner, plan, missed, m, ctl)
+	j.hideKeysFromGit(plan, !hadKeyDirectory)
 
 	r.Log = j.cluster.runs().Log(plan.Run.ID)
 	log.close(r)

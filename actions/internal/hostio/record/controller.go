@@ -118,6 +118,9 @@ func (c Controller) Write(by Origin, name string, data []byte, mode fs.FileMode,
 	if err := c.makeDirectory(by, filepath.Dir(name)); err != nil {
 		return err
 	}
+	if err := c.hideFromGit(name); err != nil {
+		return err
+	}
 	change := localChange{Origin: by, Path: name, New: Entry{Kind: File, Content: controller.HashOf(data)}, Secret: isSecret}
 	return c.change(&change, func() error {
 		attributes, err := localfile.AttributesOf(name)
@@ -138,7 +141,34 @@ func (c Controller) makeDirectory(by Origin, dir string) error {
 	if err := c.makeDirectory(by, filepath.Dir(dir)); err != nil {
 		return err
 	}
-	return c.change(&localChange{Origin: by, Path: dir, New: Entry{Kind: Directory}}, func() error { return durable.MkdirAll(dir, 0o700) })
+	return c.change(&localChange{Origin: by, Path: dir, New: Entry{Kind: Directory}}, func() error { return c.makeAll(dir) })
+}
+
+// isInExchange reports whether a path is the directory for secrets, or below it.
+func (c Controller) isInExchange(name string) bool {
+	return c.Exchange != "" && IsWithin(name, controller.Abs(c.Exchange))
+}
+
+// makeAll creates a directory with its parents. The one for secrets is hidden from Git before anything is in it.
+func (c Controller) makeAll(dir string) error {
+	if c.isInExchange(dir) {
+		if err := controller.KeyDirectory(c.Exchange).Prepare(); err != nil {
+			return err
+		}
+	}
+	return durable.MkdirAll(dir, 0o700)
+}
+
+// hideFromGit does that for a file that is about to be written, if it is in the directory for secrets.
+func (c Controller) hideFromGit(name string) error {
+	if !c.isInExchange(name) {
+		return nil
+	}
+	keys := controller.KeyDirectory(c.Exchange)
+	if err := keys.Prepare(); err != nil {
+		return err
+	}
+	return keys.HideFetched(name)
 }
 
 // change saves the entry at the path of a change, records the change, and calls do to make it.
@@ -164,7 +194,7 @@ func (c Controller) change(change *localChange, do func() error) error {
 		if isSecret {
 			change.Copy = change.copyAt
 		}
-		if err := writePrivate(change.copyAt, content); err != nil {
+		if err := c.writePrivate(change.copyAt, content); err != nil {
 			return err
 		}
 	}
@@ -173,7 +203,7 @@ func (c Controller) change(change *localChange, do func() error) error {
 		if err != nil {
 			return err
 		}
-		return writePrivate(c.listOf(change.Run), list)
+		return c.writePrivate(c.listOf(change.Run), list)
 	}
 	if err := store(); err != nil {
 		return err
@@ -187,8 +217,8 @@ func (c Controller) change(change *localChange, do func() error) error {
 	return store()
 }
 
-func writePrivate(name string, data []byte) error {
-	if err := durable.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+func (c Controller) writePrivate(name string, data []byte) error {
+	if err := c.makeAll(filepath.Dir(name)); err != nil {
 		return err
 	}
 	return system.Replace(name, data, 0o600)

@@ -131,7 +131,7 @@ func (c Controller) plan(ctx context.Context, s Selection) (undos []localChange,
 		if undo.Old == now || savesSecrets && IsWithin(controller.Abs(c.Exchange), name) {
 			continue
 		}
-		if inside, _ := os.ReadDir(name); now.Kind == Directory && len(inside) > removed[name] {
+		if inside := entriesOf(name); now.Kind == Directory && len(inside) > removed[name] {
 			if len(conflicts) > 0 || !hasOnlyFetched(name, inside, byPath) {
 				engine.Warn(ctx, display.Message("the new directory %s stays, because other files are in it", name))
 			}
@@ -143,6 +143,15 @@ func (c Controller) plan(ctx context.Context, s Selection) (undos []localChange,
 		undos = append(undos, undo)
 	}
 	return undos, conflicts, nil
+}
+
+// entriesOf returns what is in a directory, without the .gitignore that Certbook has put there.
+func entriesOf(dir string) []fs.DirEntry {
+	entries, _ := os.ReadDir(dir)
+	isOwn := func(e fs.DirEntry) bool {
+		return e.Name() == ".gitignore" && controller.KeyDirectory(dir).HasOwnGitIgnore()
+	}
+	return slices.DeleteFunc(entries, isOwn)
 }
 
 // hasOnlyFetched reports whether the run has made all entries of a directory. The rollback of another host may yet remove them.
@@ -184,6 +193,11 @@ func (c localChange) conflict() engine.Finding {
 // restore puts the old entry of the change back.
 func (c localChange) restore() error {
 	if c.Old.Kind == Absent {
+		if controller.KeyDirectory(c.Path).HasOwnGitIgnore() && len(entriesOf(c.Path)) == 0 {
+			if err := durable.Remove(filepath.Join(c.Path, ".gitignore")); err != nil {
+				return err
+			}
+		}
 		return durable.Remove(c.Path)
 	}
 	if err := durable.MkdirAll(filepath.Dir(c.Path), 0o700); err != nil {
