@@ -43,6 +43,12 @@ type Compiler struct {
 	Limit     schema.Hosts            // the hosts to work on; nil for all
 	Run       RunInfo
 
+	// Passwords has by variable the texts that are passwords because of their use. They are hidden in all output.
+	Passwords map[string][]string
+
+	// HasLogged reports whether the log of the run that is resumed or undone has a step with an ID; nil for a new run.
+	HasLogged func(step string) bool
+
 	// Declared reports whether another playbook that may be used with the same
 	// documents declares a variable; nil if there is none.
 	Declared func(name string) bool

@@ -42,6 +42,9 @@ func (b *builder) bindItems(step *PlannedStep, written schema.Step, host Planned
 	var steps []*PlannedStep
 	for i, item := range items {
 		name := itemName(item, i)
+		if b.hidesItem(step, name) {
+			name = itemNumber(i)
+		}
 		one := b.stepForItem(step, written, host, item)
 		one.ID = fmt.Sprintf("%s (%s)", step.ID, name)
 		one.workspace = fmt.Sprintf("%s.%d", step.ID, i+1) // The name of an item may not be a valid file name.
@@ -173,6 +176,20 @@ func itemName(item any, index int) string {
 		return itemNumber(index)
 	}
 	return name
+}
+
+// hidesItem reports whether the name of an item has one of [Compiler.Passwords]. If an earlier release has logged a step
+// under that name, it stays, so that the step is found.
+func (b *builder) hidesItem(step *PlannedStep, name string) bool {
+	isInName := func(password string) bool {
+		return password == name || len(password) >= schema.MinSecret && strings.Contains(name, password)
+	}
+	for _, passwords := range b.Passwords {
+		if slices.ContainsFunc(passwords, isInName) {
+			return b.HasLogged == nil || !b.HasLogged(fmt.Sprintf("%s (%s)", step.ID, name))
+		}
+	}
+	return false
 }
 
 func itemNumber(index int) string { return fmt.Sprintf("item %d", index+1) }

@@ -147,6 +147,9 @@ func (b *builder) evaluateVariables(host *PlannedHost, written, playVars map[str
 	host.valueIDs = make(map[string]int, len(host.Vars))
 	for name, value := range host.Vars {
 		host.valueIDs[name] = b.valueID(name, value)
+		if logins := b.Passwords[name]; logins != nil {
+			b.plan.secrets.AddLogins(name, value, logins)
+		}
 		if _, isOfPlay := playVars[name]; !isOfPlay {
 			b.knownVars[name] = true
 		}

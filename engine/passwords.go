@@ -6,6 +6,7 @@ import (
 	"certbook/engine/internal/secret"
 	"certbook/schema"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // This file finds the passwords that are not among the encrypted secrets; see [secret.Set.AddCommand].
@@ -70,7 +71,7 @@ func originWithout(origin *Origin, clean func(key, text string) string) *Origin 
 }
 
 // WithoutPasswords returns the events of a log as they may be shown. Releases up to 0.11.0 have logged the passwords
-// in URLs and after curl's -u.
+// in URLs and after curl's -u, and those up to 0.15.0 the logins of the examples.
 func WithoutPasswords(events []Event) []Event {
 	var known secret.Set
 	for _, e := range events {
@@ -86,6 +87,9 @@ func WithoutPasswords(events []Event) []Event {
 	}
 	return MapTexts(shown, func(key, text string) string { // The item of a loop is in the ID of its step, for example.
 		text, _ = schema.Redact(key, text)
-		return text
+		return exampleLogin().ReplaceAllString(text, "${1}REDACTED")
 	})
 }
+
+// exampleLogin matches a value of --set such as haproxy_login=ops:hunter2. Without the documents, only its name tells.
+var exampleLogin = lazy.Regexp(`(?s)^(\w+_login=)[^:]*:.*$`)

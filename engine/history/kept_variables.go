@@ -17,11 +17,11 @@ import (
 const keptVariablesName = "set.json"
 
 // KeepVariables stores the values of --set if an event begins a log, and lacks a part of them. It stores nothing if
-// one of them is plainly a secret, such as token=VALUE.
+// one of them is a secret only by its name or its form, such as lb_password=VALUE.
 func (d Dir) KeepVariables(e engine.Event, given *engine.Invocation) error {
 	isSecret := func(assignment string) bool {
 		_, found := schema.Scrub("", assignment)
-		return found > 0
+		return found > 0 && !setflag.IsPassword(assignment)
 	}
 	lacksPart := e.Origin != nil && given != nil && !slices.Equal(e.Origin.Invocation.Set, given.Set)
 	if !lacksPart || slices.ContainsFunc(given.Set, isSecret) {

@@ -54,6 +54,9 @@ func Split(text string) (pieces []piece, open int) {
 	return pieces, -1
 }
 
+// Content returns the code of an expression, or else the literal text.
+func (p piece) Content() (text string, isCode bool) { return p.literal + p.code, p.isCode }
+
 // closing returns the index of the brace that closes an expression, which may contain
 // braces and quoted strings; -1 if there is none.
 func closing(s string) int {

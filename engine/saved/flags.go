@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/internal/setflag"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -17,6 +18,9 @@ import (
 func (p *Plan) With(set, overlays []string) *Plan {
 	p.values, p.Set, p.Overlays = map[string]string{}, map[string]string{}, overlays
 	for _, flag := range set {
+		if setflag.IsPassword(flag) {
+			flag = setflag.Shown(flag)
+		}
 		name, value, _ := strings.Cut(flag, "=")
 		p.values[name], _ = schema.Scrub(name, value) // a token may change, and must not be guessed
 		p.Set[name] = p.salted(name, p.values[name])

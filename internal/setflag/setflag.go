@@ -1,14 +1,38 @@
 // Package setflag knows the values of --set that have a password without looking like one. An example is
 // login=ops:hunter2, if a step gives that variable to curl's -u.
 //
-// Only a compiled plan or its log can tell. Suggested commands repeat the flags in many places that have neither, so the
+// Only the documents of a run or its log can tell. Suggested commands repeat the flags in many places that have neither, so the
 // answer is kept for the whole process, as its command line is.
 package setflag
 
 import (
+	"slices"
 	"strings"
 	"sync"
 )
+
+// Webhook is the name of the variable that is a password in any playbook. Whoever knows the URL of a chat may post there.
+const Webhook = "webhook"
+
+// passwords has each NAME=VALUE whose whole value is hidden as a key.
+var passwords sync.Map
+
+// AddPassword notes that the value of an assignment is a password because of its use.
+func AddPassword(assignment string) { passwords.Store(assignment, true) }
+
+// IsPassword reports whether the value of an assignment is a password because of its use.
+func IsPassword(assignment string) bool {
+	if value, isWebhook := strings.CutPrefix(assignment, Webhook+"="); isWebhook && strings.Contains(value, "://") {
+		return true // No documents are needed to tell.
+	}
+	_, found := passwords.Load(assignment)
+	return found
+}
+
+// IsPlaceholder reports whether a value only says that there is no password, or that it is not known.
+func IsPlaceholder(value string) bool {
+	return slices.Contains([]string{"", "none", "unset", "disabled", "true", "false", "REDACTED"}, strings.TrimSpace(value))
+}
 
 // shown maps each such NAME=VALUE to its form without the password.
 var shown sync.Map
@@ -20,8 +44,12 @@ func ShowAs(assignment, withoutPassword string) {
 	}
 }
 
-// Shown returns an assignment in the form that [ShowAs] has noted, or else unchanged.
+// Shown returns an assignment without the password that was noted for it, or else unchanged.
 func Shown(assignment string) string {
+	if IsPassword(assignment) {
+		name, _, _ := strings.Cut(assignment, "=")
+		return name + "=REDACTED"
+	}
 	if text, found := shown.Load(assignment); found {
 		return text.(string)
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"sync"
 
+	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/release"
 	"certbook/playbooks/internal/documents"
@@ -42,6 +44,8 @@ func (j *Job) useDocumentsOf(run *history.Run) error {
 		}
 	}
 	j.earlier.firstAttempt = cmp.Or(j.earlier.firstAttempt, run.ID) // That run may have arguments that a new one must not have.
+	loggedSteps := sync.OnceValue(func() map[string]bool { return j.cluster.loggedSteps(run) })
+	j.docs.HasLogged = func(step string) bool { return loggedSteps()[step] }
 	plan, err := j.Compile()
 	if err != nil {
 		return err
@@ -54,4 +58,17 @@ func (j *Job) useDocumentsOf(run *history.Run) error {
 		}
 	}
 	return run.CheckDocuments(hashes, "")
+}
+
+// loggedSteps returns the IDs of the steps that a run and its other attempts have logged.
+func (c *Cluster) loggedSteps(run *history.Run) map[string]bool {
+	steps := map[string]bool{}
+	last := c.allRuns().Operation(run).Last()
+	_ = history.DirOf(last.Log).Events(last.ID, func(e engine.Event) { // A resume or a rollback has read these logs before.
+		steps[e.Step] = true
+		for _, cleanup := range e.Cleanup {
+			steps[cleanup] = true
+		}
+	})
+	return steps
 }

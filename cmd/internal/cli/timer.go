@@ -17,7 +17,6 @@ import (
 	"certbook/engine/timer"
 	"certbook/internal/command"
 	"certbook/playbooks/launch"
-	"certbook/schema"
 	"certbook/schema/display"
 	"certbook/schema/foreign"
 
@@ -228,8 +227,8 @@ func timerCommand(f *pflag.FlagSet, fleet, playbook string, skip ...string) ([]s
 				}
 				errs = append(errs, err)
 				value = full
-			} else if _, found := schema.Scrub("", value); found > 0 {
-				errs = append(errs, display.Errorf("--%s: looks like a secret, and all users could read it in the unit; put it into the inventory's secrets", flag.Name))
+			} else {
+				errs = append(errs, checkPublic(flag.Name, value))
 			}
 			words = append(words, "--"+flag.Name+"="+value)
 		}
@@ -240,6 +239,19 @@ func timerCommand(f *pflag.FlagSet, fleet, playbook string, skip ...string) ([]s
 		playbook = full
 	}
 	return append(words, playbook), errors.Join(errs...)
+}
+
+// checkPublic returns an error if the value of a flag has a password. The documents must have been compiled.
+func checkPublic(flag, value string) error {
+	if command.Redacted([]string{value})[0] == value {
+		return nil
+	}
+	if flag == "set" {
+		name, _, _ := strings.Cut(value, "=")
+		return display.Errorf("--set %s: looks like a secret, and all users could read it in the unit; "+
+			"put it into the inventory's secrets, or into a file of --vars that only root can read", name)
+	}
+	return display.Errorf("--%s: looks like a secret, and all users could read it in the unit; put it into the inventory's secrets", flag)
 }
 
 // calledProgram returns the absolute path by which this program was called. If that is a symbolic link, an upgrade

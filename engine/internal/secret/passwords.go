@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"certbook/internal/setflag"
 	"certbook/schema"
 	"certbook/schema/lazy"
 )
@@ -181,6 +182,9 @@ func (s *Set) HideKnown(text string) (cleaned string, found int) {
 // CleanFlag is [Set.CleanProse] for a value of --set. A secret becomes REDACTED too, because a later run refuses that
 // word, but would take *** for the value.
 func (s *Set) CleanFlag(assignment string) (cleaned string, found int) {
+	if setflag.IsPassword(assignment) {
+		return setflag.Shown(assignment), 1
+	}
 	places := append(find(assignment, s.Masks(), depth), placesOf(assignment, s.allPasswords()...)...)
 	assignment, known := replace(assignment, places, redacted)
 	assignment, others := schema.Redact("", assignment)

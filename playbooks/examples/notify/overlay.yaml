@@ -7,7 +7,7 @@ name: notify
 description: tell a webhook how the work on each host ended; the run continues if it does not answer
 
 vars:
-  webhook: https://chat.example.net/hooks/certbook    # may be in the inventory's secrets
+  webhook: https://chat.example.net/hooks/certbook    # belongs into the inventory's secrets
 
 insert:
   - at: always_after_host

@@ -23,6 +23,7 @@ func (l *Loaded) compiler() engine.Compiler {
 		Set:       l.set,
 		Limit:     l.limit,
 		Declared:  l.mayBeUnused,
+		HasLogged: l.HasLogged,
 		Cache:     l.cache.engineCache(),
 
 		AcceptSlips: l.request.AcceptSlips,
@@ -34,6 +35,7 @@ func (l *Loaded) Compile(registry engine.Registry, run engine.RunInfo) (*engine.
 	compiler := l.compiler()
 	compiler.Registry = registry
 	compiler.Run = run
+	compiler.Passwords = l.findPasswords()
 	plan, err := compiler.Compile()
 	if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ func checkHiddenValues(r Request) error {
 // unloggedValues warns of each value of --set that a resume or a rollback will not have.
 func unloggedValues(set []string) (warnings []string) {
 	for _, assignment := range set {
-		if _, found := schema.Scrub("", assignment); found > 0 {
+		if _, found := schema.Scrub("", assignment); found > 0 && !setflag.IsPassword(assignment) {
 			name, _, _ := strings.Cut(assignment, "=")
 			warnings = append(warnings, display.Message("--set %s looks like a secret and is not stored, so a later resume or undo cannot run; "+
 				"give it in a file with --vars", name))

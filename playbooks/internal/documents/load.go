@@ -34,6 +34,7 @@ type Request struct {
 type Loaded struct {
 	Playbook  *schema.Playbook
 	Inventory *schema.Inventory
+	HasLogged func(step string) bool // See [engine.Compiler.HasLogged].
 
 	// These are in the order of their precedence, from the lowest.
 	site     []*schema.Overlay       // the shipped overlays that variables turn on, then those that the inventory names
@@ -71,6 +72,9 @@ func Load(r Request) (*Loaded, error) {
 	errs := l.readOthers(r)
 	if l.Playbook != nil && errs == nil {
 		errs = l.complete(r)
+	}
+	if len(r.Set) > 0 { // Even a command that fails may repeat its flags.
+		l.findPasswords()
 	}
 	// The steps are validated when the playbook is compiled. One with mistakes never gets there, so it is validated here.
 	onlyPlaybookHasMistakes := l.Playbook != nil && playbookErr != nil && errs == nil
