@@ -100,7 +100,7 @@ func (s site) tryRollback(run result) result {
 
 var (
 	runID     = regexp.MustCompile(`(?m)^run (\S+):`)
-	hasCopies = regexp.MustCompile(`/var/backups/|/certbook-exchange($|/\.replaced)`)
+	hasCopies = regexp.MustCompile(`/var/backups/|/certbook-exchange($|/\.replaced|/\.gitignore$)`)
 	inode     = regexp.MustCompile(` inode \d+`)
 )
 
