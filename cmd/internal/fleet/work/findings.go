@@ -1,6 +1,7 @@
 package work
 
 import (
+	"cmp"
 	"slices"
 
 	"certbook/actions/certs"
@@ -16,6 +17,7 @@ import (
 // first step of the route, it is the problem of that step, and fix has the playbook and its flags.
 func mainFinding(found overview.Overview) (problem string, fix []string) {
 	var first advice.Advice
+	var missingSAN string // A renewal adds it, so any other problem comes first.
 	if steps := stepsBesidesRenewal(found); len(steps) > 0 && steps[0].IsAutomatic() {
 		first = steps[0].Advice
 		fix = rolloutFor(first)
@@ -25,6 +27,8 @@ func mainFinding(found overview.Overview) (problem string, fix []string) {
 			text := display.Message("%s: %s", h.Host, f.What)
 			switch {
 			case f.Renewal:
+			case asksForSAN(f):
+				missingSAN = text
 			case fix != nil && f.Advised().Runs(first.Playbook):
 				return text, fix
 			case problem == "":
@@ -32,7 +36,7 @@ func mainFinding(found overview.Overview) (problem string, fix []string) {
 			}
 		}
 	}
-	return problem, fix
+	return cmp.Or(problem, missingSAN), fix
 }
 
 // stepsBesidesRenewal returns the route of the diagnosis without the renewal of what is only due, which every
@@ -67,6 +71,9 @@ func renewalIsDue(h overview.HostCheck) bool {
 	if h.Expiry == nil || h.Expiry.EtcdHost {
 		return false
 	}
+	if slices.ContainsFunc(h.Findings, asksForSAN) {
+		return true
+	}
 	needsPlaybookForEtcd := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool {
 		return f.Advised().Runs(advice.SystemdEtcd, advice.ExternalEtcd)
 	})
@@ -74,4 +81,9 @@ func renewalIsDue(h overview.HostCheck) bool {
 		hasOwnPlaybook := needsPlaybookForEtcd && c.CA == "etcd-ca"
 		return c.State == string(kube.Due) && c.Verdict().ByRenewal && !hasOwnPlaybook
 	})
+}
+
+// asksForSAN reports whether a finding is about a SAN that the next renewal adds.
+func asksForSAN(f engine.Finding) bool {
+	return f.Code == "san-missing" && f.Advised().Runs(advice.Renew)
 }

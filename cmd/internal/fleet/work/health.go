@@ -204,9 +204,13 @@ type component struct {
 	Name string `json:"name"`
 }
 
-// running returns the components that were seen at work.
+// running returns the components that were seen at work. It leaves out the hosts of an external etcd, because only the
+// check before a change reads them, and the health check after it does not.
 func running(found overview.Overview) (list []component) {
 	for _, h := range found.Hosts {
+		if h.Expiry != nil && h.Expiry.EtcdHost {
+			continue
+		}
 		for _, use := range h.Uses {
 			if c := (component{h.Host, use.Component}); use.State != string(kube.NotProven) && !slices.Contains(list, c) {
 				list = append(list, c)
