@@ -47,6 +47,7 @@ type Spec struct {
 
 	// Rechecked is for an action that only reports problems. If a step of the user may have fixed them, the engine
 	// repeats its Check at the end of the run. The new findings and warnings replace the old ones, unless Check fails.
+	// With Logged, it also does that if a later step of the user may have made the evidence untrue.
 	Rechecked bool
 
 	// RestartsKubernetes is for a [Follower]. It reports whether a step with these changes has restarted

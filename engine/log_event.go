@@ -145,7 +145,8 @@ const (
 	RevertFailed Kind = "revert-failed"
 
 	// stepRechecked says that a check was repeated at the end of the run. Findings and Warnings replace those that
-	// the step has reported. Of the fields that name a step, it has only Play, Host, Step and Action.
+	// the step has reported. Of the fields that name a step, it has only Play, Host, Step and Action. It has Outputs
+	// and Due if a later step may have replaced the certificates that the check had read.
 	stepRechecked Kind = "step-rechecked"
 )
 

@@ -107,7 +107,7 @@ func (op *loggedOperation) add(e Event, spec Spec) {
 	case HostConnected, HostUnreachable, HostLocked, LockTakenOver, LockLost, HostFinished:
 		op.addHostEvent(e)
 	case stepRechecked:
-		op.host(e.Host).addRecheck(e)
+		op.host(e.Host).addRecheck(e, spec, op.eventNumber)
 	case Reconnected:
 		op.endCommandsOn(e.Host)
 	default:

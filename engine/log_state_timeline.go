@@ -159,8 +159,9 @@ func (t *timeline) observe(e Event, spec Spec, now int) {
 	t.observations = append(t.observations, seen)
 }
 
-// addRecheck replaces what a step has reported. Its outputs stay, because later steps have acted on them.
-func (t *timeline) addRecheck(e Event) {
+// addRecheck replaces what a step has reported. Its outputs stay, because later steps have acted on them. New
+// evidence is added as another result of the step.
+func (t *timeline) addRecheck(e Event, spec Spec, now int) {
 	own := t.entriesOf(e.Step)
 	for _, seen := range own.observations {
 		seen.findings = e.Findings
@@ -168,6 +169,18 @@ func (t *timeline) addRecheck(e Event) {
 	for _, result := range own.results {
 		result.Warnings = e.Warnings
 	}
+	first := t.latest[playStep{e.Play, e.Step}]
+	if first == nil || len(e.Outputs) == 0 {
+		return
+	}
+	for _, seen := range own.observations {
+		seen.due = e.Due
+	}
+	again := &loggedResult{StepReport: first.StepReport, run: e.Run, at: now, evidence: true}
+	again.Outputs, again.logged = loggedOutputs(e.Outputs, spec.Outputs), e.Outputs
+	again.Started, again.Duration, again.Done = e.Time, 0, nil
+	own.results = append(own.results, again)
+	t.results = append(t.results, again)
 }
 
 // dropObsoleteFindings forgets what earlier attempts have found with a step that has now succeeded. What they have found

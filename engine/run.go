@@ -252,8 +252,10 @@ func (x *execution) emit(e Event) {
 	e.Run = x.plan.Run.ID
 	if x.replay != nil { // The report is complete even if the log is broken.
 		forReport := e
-		forReport.Outputs = nil // The report gets all outputs from the steps themselves.
-		forReport.Argv = ""     // It needs no commands, and a long run would collect thousands.
+		if e.Kind != stepRechecked { // The report gets all other outputs from the steps themselves.
+			forReport.Outputs = nil
+		}
+		forReport.Argv = "" // It needs no commands, and a long run would collect thousands.
 		x.replay.add(forReport, x.actions[e.Action])
 	}
 	if x.logErr != nil {
