@@ -147,10 +147,6 @@ func (a *InstallCerts) onlySigned(ctx context.Context, p engine.Probe, targets [
 		return nil, err
 	}
 	requests, _ := res.Outputs.(Requests)
-	now, err := p.Now(ctx)
-	if err != nil {
-		return nil, err
-	}
 	exchange := controller.Exchange(a.From)
 	a.findings = nil
 	for _, t := range targets {
@@ -164,9 +160,8 @@ func (a *InstallCerts) onlySigned(ctx context.Context, p engine.Probe, targets [
 				"for that of Kubespray or KubeKey, use the playbook systemd-etcd", cure)
 		}
 		a.findings = append(a.findings, engine.Finding{
-			What:   display.Message("%s %s, and must be signed elsewhere", t.Name, t.Expiry()),
-			Cure:   cure,
-			Urgent: t.IsInLastDays(now),
+			What: display.Message("%s %s, and must be signed elsewhere", t.Name, t.Expiry()),
+			Cure: cure,
 		})
 	}
 	return ready, nil

@@ -23,6 +23,7 @@ type Use struct {
 	Reason    string `expr:"reason" doc:"why it is not current" json:"reason,omitempty"`
 	Address   string `expr:"address" doc:"address that serves it, host:port; empty for a client certificate" json:"address,omitempty"`
 	Serial    string `expr:"serial" doc:"serial number of the served certificate, hexadecimal" json:"serial,omitempty"`
+	NotAfter  string `expr:"not_after" doc:"expiry time of the served certificate if it is not the one on disk, RFC 3339, UTC" json:"not_after,omitempty"`
 	Since     string `expr:"since" doc:"when the process was started, RFC 3339" json:"since,omitempty"`
 	Stopped   bool   `expr:"stopped" doc:"whether it is unverified because the component is stopped" json:"stopped,omitempty"`
 }
@@ -51,8 +52,9 @@ func PortUse(ctx context.Context, p engine.Probe, layout kube.Layout, component 
 	default:
 		use.State = string(kube.Stale)
 	}
+	use.NotAfter = leaf.NotAfter.UTC().Format(time.RFC3339)
 	use.Reason = fmt.Sprintf("%s serves another certificate (sha256 %s..., expires %s) than %s (sha256 %s...)",
-		e.Address, got[:16], leaf.NotAfter.UTC().Format(time.RFC3339), e.Path, want[:16])
+		e.Address, got[:16], use.NotAfter, e.Path, want[:16])
 	return use
 }
 

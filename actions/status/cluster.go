@@ -41,6 +41,8 @@ type Cluster struct {
 	Unchecked []string `json:"unchecked,omitempty" examples:"[[m2]]" doc:"hosts whose files a run has changed without checking the certificates afterwards"`
 	FromLogs  bool     `json:"from_logs,omitempty" doc:"no check was stored: hosts has only the certificates that runs have replaced"`
 
+	LastDays string `json:"last_days,omitempty" doc:"if the last result is that of a timer or a rollout: the certificates in use that it has left due, with less than ten days to go"`
+
 	Postponed  []string     `json:"postponed,omitempty" examples:"[[only on Sundays]]" doc:"why the last run or check has left work to a later one"`
 	Unfinished []Unfinished `json:"unfinished,omitempty" doc:"runs that have left changes halfway, and were neither finished nor undone"`
 	Locks      []Lock       `json:"locks,omitempty" doc:"abandoned locks that will stop the next renewal"`

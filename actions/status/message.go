@@ -27,7 +27,7 @@ const (
 func (c Cluster) Message(id string, news []string) *notify.Message {
 	m := notify.Message{APIVersion: "certbook/v1", ID: id, Time: c.Checked, Severity: "info", Cluster: c, Name: c.Name()}
 	ran := c.Run != nil && c.Run.ID == id
-	if c.reportsFailure() {
+	if c.reportsFailure() || c.LastDays != "" {
 		m.About = append(m.About, notify.Failed)
 	}
 	if ran && c.Run.Changed && c.Outcome == engine.OutcomeOK {
@@ -104,6 +104,8 @@ func (c Cluster) title(about string, ran bool) string {
 	switch hasFailed := about == notify.Failed; {
 	case hasFailed && found.Urgency() == certs.Urgent:
 		return found.Sentence()
+	case hasFailed && !c.reportsFailure():
+		return c.LastDays
 	case hasFailed && ran:
 		return fmt.Sprintf("%s on %s: %s", display.Line(c.Run.Playbook), worked, outcome(c.Outcome))
 	case hasFailed && (len(unread) > 0 || len(c.Hosts) == 0):
@@ -132,6 +134,9 @@ func (c Cluster) details(title string) string {
 	}
 	if more := len(failures) - most; more > 0 {
 		line("and %s more", display.Count(more, "line"))
+	}
+	if c.LastDays != "" && c.LastDays != title {
+		line("%s", c.LastDays)
 	}
 	if found, _ := c.current(); found.Sentence() != "" && found.Sentence() != title {
 		line("%s", found.Sentence())

@@ -30,7 +30,7 @@ func (c Cluster) WriteMetrics(name string) error {
 
 func (c Cluster) families() []metrics.Family {
 	check := metrics.Family{Name: "certbook_check_success", Help: "Whether the last run or check succeeded."}
-	check.Set(number((c.Outcome == engine.OutcomeOK || c.onlyWaits()) && len(c.Faults) == 0))
+	check.Set(number((c.Outcome == engine.OutcomeOK || c.onlyWaits()) && len(c.Faults) == 0 && c.LastDays == ""))
 	due := metrics.Family{Name: "certbook_next_renewal_timestamp_seconds", Help: "When the next certificate is due to be renewed, in Unix time."}
 	if !c.NextDue.IsZero() {
 		due.Set(float64(c.NextDue.Unix()))

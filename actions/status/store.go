@@ -232,7 +232,7 @@ func (c Cluster) phrases() []display.Phrase {
 	for _, p := range c.attention() {
 		texts = append(texts, p.What, p.Cure)
 	}
-	texts = slices.Concat(texts, c.Faults, c.hostErrors(), c.clusterWarnings())
+	texts = slices.Concat(texts, c.Faults, c.hostErrors(), c.clusterWarnings(), []string{c.LastDays})
 	for _, lock := range c.Locks {
 		texts = append(texts, lock.What)
 	}

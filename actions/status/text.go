@@ -26,7 +26,7 @@ func (c Cluster) Urgency(now time.Time) certs.Urgency {
 	if hasPassed(c.firstEnd(), now) {
 		return certs.Urgent
 	}
-	if len(c.Next)+len(c.Locks)+len(c.Faults)+len(c.hostErrors()) > 0 || c.Outcome != engine.OutcomeOK || hasPassed(c.NextDue, now) {
+	if len(c.Next)+len(c.Locks)+len(c.Faults)+len(c.hostErrors()) > 0 || c.Outcome != engine.OutcomeOK || c.LastDays != "" || hasPassed(c.NextDue, now) {
 		urgency = max(urgency, certs.Needed)
 	}
 	return urgency
@@ -140,7 +140,7 @@ func (c Cluster) errors() iter.Seq[string] {
 }
 
 func (c Cluster) hostsAreFine() bool {
-	return c.overview().Urgency() == certs.Fine && len(c.hostErrors())+len(c.Unchecked) == 0
+	return c.overview().Urgency() == certs.Fine && len(c.hostErrors())+len(c.Unchecked) == 0 && c.LastDays == ""
 }
 
 // NoTimer says that certificates are not renewed automatically, and how to change that.
@@ -205,6 +205,9 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		line(l.Say("not now"), reason)
 	}
 	wrong := l.Text(display.Message("problem")) // for Say it is a noun with a counter
+	if c.LastDays != "" {
+		line(wrong, l.Text(c.LastDays))
+	}
 	for _, u := range c.Unfinished {
 		line(wrong, l.Text(u.String()))
 	}

@@ -34,6 +34,7 @@ type announcements struct {
 	NewChanges     int    `json:"new_changes,omitempty"`     // clusters that were changed since the last message
 	AnnouncedPlans string `json:"announced_plans,omitempty"` // see [fleet.Rollout.PlansID]
 	Alarmed        bool   `json:"alarmed,omitempty"`         // it has told that a cluster will expire during a soak
+	Scheduled      bool   `json:"scheduled,omitempty"`       // A schedule has started it, so it tells what a timer would.
 }
 
 // news is the argument of the workflow that sends a message. It has either a rollout or a site.
@@ -110,6 +111,9 @@ func (s *site) tell(ctx context.Context, controller *standalone.Controller, n ne
 		return
 	}
 	doc := session{name: name, again: s.again}.document(*n.Rollout, n.Phase)
+	if n.Rollout.Scheduled {
+		doc.FailInLastDays()
+	}
 	if err := controller.Tell(ctx, s.channels, doc, n.Rollout.NewChanges); err != nil {
 		s.log.Error("a message has not arrived, and is sent again with the next one", "reason", err)
 	}

@@ -32,7 +32,8 @@ func (s session) document(now state, phase fleet.Phase) *view.FleetDocument {
 func (s state) row(m fleet.Member) view.FleetCluster {
 	site := cmp.Or(m.Site, fleet.DefaultSite)
 	c := view.FleetCluster{Name: m.Name, Wave: s.Waves[m.Wave].Name, Labels: map[string]string{"site": site}, State: view.StateOf(s.Rollout, m),
-		Attention: m.Attention, Urgent: m.Urgent, Expires: m.Expires, Run: m.Run, Canary: m.Changed && (m.StandIn || m.Outcome == fleet.Healthy)}
+		Attention: m.Attention, Urgent: m.Urgent, LastDays: m.LastDays, Expires: m.Expires, Run: m.Run,
+		Canary: m.Changed && (m.StandIn || m.Outcome == fleet.Healthy)}
 	explain := func(reason, next string) { c.Reason, c.Next = reason, []string{next} }
 	failedItsRecheck := m.Health == fleet.Unhealthy || m.Health == fleet.Offline
 	if m.Attention || failedItsRecheck || !slices.Contains([]fleet.Outcome{"", fleet.NotDue, fleet.Due, fleet.Changed, fleet.Healthy}, m.Outcome) {

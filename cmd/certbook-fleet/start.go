@@ -111,7 +111,7 @@ func begin(ctx context.Context, c client.Client, f *fleet.Fleet, o order, anew b
 	}
 	now := time.Now().UTC()
 	s := state{Rollout: f.Rollout(history.NewID(now), o.Playbook, now), limits: o.limits, Digest: f.Digest(), Set: o.Set}
-	s.Announces = true
+	s.Announces, s.Scheduled = true, o.scheduled
 	s.Looks = min(looksPerSite*len(sitesOf(f)), 200)
 	mayContinue := err == nil && !anew
 	sameOrder := mayContinue && last.Playbook == o.Playbook && slices.Equal(last.Set, o.Set)

@@ -36,7 +36,7 @@ func TestStatusOfACheck(t *testing.T) {
 // TestKeysOfNotifications lets the release report a finding. Today's timer must not report it again, but must report a new one.
 func TestKeysOfNotifications(t *testing.T) {
 	eachReleaseSince(t, "0.8.0", func(u *upgrade) {
-		const timer = "run check --unattended --notify notify.yaml" + allMasters
+		const timer = "run check --unattended --set renew_before=2d --notify notify.yaml" + allMasters
 		messages := make(chan string, 8)
 		server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body) // The test notices an incomplete body by what it lacks.

@@ -40,6 +40,7 @@ func TestProductionExample(t *testing.T) {
 		before := serials(t)
 		postponed := play(t, run.playbook, "--set", "window=[{days: ["+time.Now().AddDate(0, 0, 3).Format("Mon")+"]}]")
 		require.Equal(t, "ok", postponed.Outcome, postponed.stderr)
+		require.Equal(t, attention, postponed.code)
 		require.Equal(t, before, serials(t), "the window is closed")
 
 		runs := killAt(t, "m2", run.killedIn, run.playbook, "--set", "window=[{days: [mon-sun]}]")

@@ -40,8 +40,8 @@ func TestForgottenMaster(t *testing.T) {
 	code, said, _, _ = call(t, "check", "-i", two)
 	require.Equal(t, attention, code, said)
 	require.Contains(t, said, m3.Name+due)
-	for _, args := range []string{"run --unattended", "run --yes"} {
-		require.Regexp(t, "(?s)"+m3.Name+due+".*exit 3", onMaster(args))
+	for args, exit := range map[string]string{"run --unattended": "exit 4", "run --yes": "exit 3"} { // It has two days left.
+		require.Regexp(t, "(?s)"+m3.Name+due+".*"+exit, onMaster(args))
 	}
 
 	installCertbook(t, m3)

@@ -45,9 +45,9 @@ func TestCheckReadsWorkers(t *testing.T) {
 
 	signForWorker(time.Now().Add(2*time.Hour + 30*time.Minute))
 	m.Must(t, "sed -i 's/rotateCertificates: true/rotateCertificates: false/' w1/var/lib/kubelet/config.yaml")
-	for _, command := range []string{check, timer, timer + " --set force=true --set 'names=[admin.conf]'"} {
+	for command, code := range map[string]int{check: 3, timer: 4, timer + " --set force=true --set 'names=[admin.conf]'": 4} {
 		out := m.Run(t, command)
-		require.Equal(t, 3, out.Code, "%s\n%s%s", command, out.Stdout, out.Stderr)
+		require.Equal(t, code, out.Code, "%s\n%s%s", command, out.Stdout, out.Stderr)
 		require.Contains(t, out.Stdout+out.Stderr, "disables rotation", command)
 		t.Log(out.Stdout + out.Stderr)
 	}

@@ -23,6 +23,7 @@ import (
 // conclusion is what was found out and sent at the end of a run.
 type conclusion struct {
 	check      *engine.Report // It has followed the run, and may be nil.
+	lastDays   string         // see [Result.LastDays]
 	sent       monitoring.Sent
 	unfinished []string // lines about the operations that other runs have left open
 }
@@ -31,12 +32,14 @@ type conclusion struct {
 func (j *Job) concludeRun(ctx context.Context, r *Result, m mode, ctl Control) *conclusion {
 	rep := r.Report
 	r.check = j.checkAfterRun(ctx, r, m, ctl)
-	end := &conclusion{check: r.check}
+	j.findLastDays(r, m, m.precheck)
+	end := &conclusion{check: r.check, lastDays: r.LastDays}
 	triesAgain := m.unattended && engine.IsLocked(rep.Err)
 	if j.skipsStatus || triesAgain {
 		return end
 	}
 	found := j.adviser().Status(j.ending(r))
+	found.LastDays = r.LastDays
 	if j.isCheck() && !found.Run.Changed { // It leaves what 'certbook check' does.
 		found.Run, found.Next = nil, nil
 		found.ByCheck = !m.unattended && j.cluster.opt.Notify == nil && j.cluster.opt.Metrics == ""
@@ -79,17 +82,6 @@ func hostsWhere(rep *engine.Report, holds func(*engine.HostReport) bool) []strin
 
 // isUnattended reports whether a timer or a rollout has started the job, so that it must tell what is urgent.
 func (j *Job) isUnattended(m mode) bool { return m.unattended || j.cluster.opt.Fleet != "" }
-
-// findOverdue reports the renewals that have been held back for too long.
-func (j *Job) findOverdue(rep *engine.Report, m mode) {
-	read := rep
-	if m.precheck != nil && rep.Outcome == engine.OutcomeUnchanged { // A gate may have ended the run before it read anything.
-		read = m.precheck
-	}
-	if j.isUnattended(m) {
-		monitoring.FindOverdue(rep, read)
-	}
-}
 
 // publish records and sends what the run or check with an ID has found, and which operations are unfinished after it.
 func (c *Cluster) publish(ctx context.Context, found *status.Cluster, id string) monitoring.Sent {

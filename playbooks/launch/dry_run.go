@@ -131,7 +131,6 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 	if !m.addsHosts {
 		j.cluster.seen.Store(rep)
 	}
-	j.findOverdue(rep, m)
 	r := newResult(rep, origin)
 	if m.beyondLimit != nil {
 		r.beyondLimit = m.beyondLimit()
@@ -143,7 +142,8 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 	}
 	if j.isUnattended(m) {
 		r.Outcome = r.outcome(isWork)
-		r.setUrgency(monitoring.Sent{})
+		j.findLastDays(r, m, nil)
+		j.setUrgency(r, monitoring.Sent{})
 	}
 	return r
 }

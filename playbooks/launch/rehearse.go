@@ -55,6 +55,9 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 			errs = append(errs, advice.WithNext(fmt.Errorf("%s: %s", display.Names(problem.Hosts, 8), problem.What), problem.Advised()))
 		}
 	}
+	if r.LastDays != "" && len(r.Report.Holds()) > 0 {
+		errs = append(errs, display.Errorf("the renewal is held back, although %s", r.LastDays))
+	}
 	if reason := gate.Unlocked(r.Report); reason != "" {
 		errs = append(errs, errors.New(display.Message("a timer renews nothing while the cluster cannot be locked: %s", reason)))
 	}

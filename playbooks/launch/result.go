@@ -5,7 +5,6 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/report"
-	"certbook/playbooks/internal/monitoring"
 )
 
 // Outcome is how a run or a plan has ended, by what its caller has to do next.
@@ -34,6 +33,10 @@ type Result struct {
 	Err       error // why it has failed
 	Attention bool  // there is a problem that the run does not fix, whatever the outcome
 	Urgent    bool  // of an unattended run: a certificate will expire unless a person acts, or the result could not be reported
+
+	// LastDays says which certificates in use are due, and have less than ten days left. It is "" if none has, and
+	// unless a timer or a rollout has started the job.
+	LastDays string
 
 	Next []string // what to do if it has failed, or was interrupted or postponed: at most two sentences, with whole commands
 
@@ -110,15 +113,6 @@ func onlyConnectionsFailed(rep *engine.Report) bool {
 		}
 	}
 	return anyUnreachable
-}
-
-// setUrgency marks the result of an unattended run that must not count as a success: a certificate will expire unless
-// a person acts, or the status, the metrics or the messages that would tell that person about anything have failed.
-func (r *Result) setUrgency(sent monitoring.Sent) {
-	r.Urgent = monitoring.HasUrgentFinding(r.Report) || sent.HasFailed
-	if r.Urgent || r.Unfinished != nil {
-		r.Attention = true
-	}
 }
 
 // planError is the failures of a plan, each named once with its hosts.

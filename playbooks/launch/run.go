@@ -168,7 +168,6 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 		j.cluster.seen.Store(rep)
 		j.adviser().WarnOfWorkers(rep, j.Workers())
 		nextstep.ReportMissedCleanups(rep, missed)
-		j.findOverdue(rep, m)
 		end = j.concludeRun(ctx, newResult(rep, origin), m, ctl)
 		return end.sent.Events
 	}
@@ -180,11 +179,11 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 	if end == nil { // The caller has removed Notify with Control.Alter, or has made the run a dry run.
 		end = &conclusion{check: j.checkAfterRun(ctx, r, m, ctl)}
 	}
-	r.check = end.check
+	r.check, r.LastDays = end.check, end.lastDays
 	j.addAdvice(r, m)
 	r.Unfinished = end.unfinished
 	if m.unattended {
-		r.setUrgency(end.sent)
+		j.setUrgency(r, end.sent)
 	}
 	return r
 }

@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -188,6 +189,7 @@ func (j *Job) concludeCheck(ctx context.Context, r *Result) {
 		r.Attention = true
 	}
 	found := j.adviser().Status(j.ending(r))
+	found.LastDays = r.LastDays
 	if r.Err != nil {
 		problem, _ := advice.SplitNext(r.Err) // The status chooses the next step itself.
 		found.Fail(problem)
@@ -203,7 +205,7 @@ func (j *Job) concludeCheck(ctx context.Context, r *Result) {
 		r.News = sent.Message.Text
 	}
 	r.Unfinished = found.Open("")
-	r.setUrgency(sent)
+	j.setUrgency(r, sent)
 }
 
 // endsRollout reports whether a dry run is all that the rollout of a renewal does on this cluster.
@@ -218,6 +220,8 @@ func (j *Job) concludeLook(ctx context.Context, dryRun *Result, ctl Control) *Re
 	j.addEtcdHosts(ctx, dryRun.Report, mode{unattended: true}, ctl)
 	r := newResult(dryRun.Report, dryRun.Origin)
 	r.Outcome = r.outcome(isWork)
+	j.findLastDays(r, mode{unattended: true}, nil)
+	r.LastDays = cmp.Or(r.LastDays, dryRun.LastDays) // That one has also looked behind the gates.
 	j.addAdvice(r, mode{unattended: true})
 	j.concludeCheck(ctx, r)
 	return r

@@ -36,9 +36,9 @@ func TestSiteSettingsOnTheSandbox(t *testing.T) {
 	// A timer fails, and its message is critical, if it is still postponed in the last days.
 	held := overlay("insert: [{at: before_run, steps: [{id: ask, action: confirm, with: {message: Go, unattended: postpone}}]}]")
 	sent, notify := clitest.NotifyChannel(t)
-	const overdue = "the renewal was postponed, although certificates have less than"
+	const overdue = "certificates in use on m1, m2, m3 have less than 10d left"
 	require.Contains(t, s.Ends(1, "run", "--unattended", "--try", "-f", held), overdue)
-	for range 2 { // The second run has nothing new to send.
+	for range 2 {
 		require.Contains(t, s.Ends(4, "run", "--unattended", "-f", held, "--notify", notify), overdue)
 	}
 	require.Contains(t, nodetest.Text(t, sent), `"critical"`)

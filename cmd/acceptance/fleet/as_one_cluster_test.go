@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"certbook/actions/node/nodetest"
 	"certbook/cmd/certbook/sandbox"
 	"certbook/cmd/internal/cli"
 	"certbook/cmd/internal/clitest"
@@ -53,6 +54,27 @@ func TestPostponedClusterIsUrgentInAFleetToo(t *testing.T) {
 		ends(t, 4, "run", "--unattended", "-i", g.path("c1/inventory.yaml"), "-f", g.path("site.yaml"), "--run-dir", g.path("alone"))
 		require.Contains(t, ends(t, 4, "fleet", "run", g.path("fleet.yaml"), "--unattended", "--run-dir", g.path("runs")), want)
 	}
+}
+
+func TestTimerOfAFleetFailsEveryNightInTheLastDays(t *testing.T) {
+	t.Parallel()
+	g := fleetOfOne(t, sandbox.ValidFor)
+	sent, notify := clitest.NotifyChannel(t)
+	onFleet := func(want int, verb string, flags ...string) string {
+		return ends(t, want, append([]string{"fleet", verb, g.path("fleet.yaml"), "--run-dir", g.path("runs")}, flags...)...)
+	}
+	failsTonight := func(flags ...string) {
+		require.Contains(t, onFleet(4, "run", append(flags, "--unattended", "--notify", notify)...), "less than 10d left")
+		require.Contains(t, nodetest.Text(t, sent), `"about":["failed"`)
+		require.NoError(t, os.Remove(sent))
+	}
+	g.write("fleet.yaml", "%s", "{version: 1, waves: [{name: all, approval: true}], clusters: [{name: c1, inventory: c1/inventory.yaml, overlays: [site.yaml]}]}")
+	g.write("site.yaml", "%s", "{version: 1, vars: {names: [apiserver]}}")
+	failsTonight() // Nobody has approved the wave.
+	failsTonight("--approve", "all")
+	failsTonight()
+	onFleet(3, "status")
+	onFleet(3, "check")
 }
 
 func TestFleetAdvisesTheRepairOfAnExpiredCluster(t *testing.T) {

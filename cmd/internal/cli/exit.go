@@ -33,13 +33,15 @@ Exit codes:
                                  the report says how to fix it
        run                       an external CA has to sign certificates first
        run                       a gate waits for a person, such as an approver
+       run                       was postponed; with --unattended, that is 0
        run                       succeeded, but the report could not be printed
        run --copy-checkpoint     succeeded, but a host has no copy of the
                                  checkpoint
        fmt --check               a file is not formatted
   4  urgent: a certificate has expired, is not valid yet, or is refused
-       run --unattended          a renewal is held back and will soon be too
-                                 late, or the result could not be reported
+       run --unattended          a due certificate has less than ten days left
+                                 or expires before the window opens, or the
+                                 result could not be reported
   5  failed, and changes remain: the report says what was left on which host
   129, 130, 131, 143  interrupted by SIGHUP, SIGINT, SIGQUIT, SIGTERM
 `
@@ -161,7 +163,9 @@ func (l job) outcome(r result) error {
 	case r.Outcome == launch.Interrupted:
 		return withNext(&exitError{code: signalCode(r.signal), text: display.Message("interrupted")}, r.Next...)
 	case r.Outcome.OK() && r.Attention && !r.Report.Run.Plan:
-		return &exitError{code: r.attentionCode()}
+		return &exitError{code: r.attentionCode(), text: r.LastDays}
+	case r.Outcome == launch.Postponed && !l.forTimer && !r.Report.Run.Plan: // No later run comes by itself.
+		return &exitError{code: 3}
 	case r.Outcome.OK():
 		return nil
 	}
@@ -174,6 +178,9 @@ func (l job) outcome(r result) error {
 		exit.text = l.shownError(r, report.Failures(r.Report))
 	} else if r.Err != nil {
 		exit.text, steps = advice.SplitNext(r.Err)
+	}
+	if r.Outcome == launch.Waiting && r.LastDays != "" {
+		exit.text = strings.TrimSpace(exit.text + "\n" + r.LastDays)
 	}
 	return withNext(advice.WithNext(exit, steps...), r.Next...)
 }

@@ -135,6 +135,9 @@ func (j *fleetJob) rollAndReport(ctx context.Context, order standalone.Order) er
 	if order.Undo != "" {
 		standalone.MarkHarm(doc, j.OtherHarm(order.Undo, j.undoCommand))
 	}
+	if j.forTimer {
+		doc.FailInLastDays()
+	}
 	code := doc.ExitCode()
 	if j.forTimer && doc.Quiet() {
 		code = 0

@@ -422,7 +422,7 @@ func (m *Member) takeResult(result Result) {
 	}
 	if m.Step == Verify {
 		result.Attention = result.Attention || m.Attention
-		result.NextStage = m.NextStage
+		result.NextStage, result.LastDays = m.NextStage, m.LastDays
 	}
 	if !result.isTemporary() {
 		m.Health = ""

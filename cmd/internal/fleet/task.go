@@ -96,6 +96,9 @@ type Result struct {
 	Attention bool      `json:"attention,omitempty"` // there is a problem that the playbook does not fix
 	Urgent    bool      `json:"urgent,omitempty"`    // a certificate expires before the postponed run can take place
 
+	// LastDays says that a certificate in use is due, and has less than ten days left. It decides nothing in a rollout.
+	LastDays bool `json:"last_days,omitempty"`
+
 	UnhealthyBefore bool `json:"unhealthy_before,omitempty"` // of a look: the cluster fails the health check as it is
 
 	Opens time.Time `json:"opens,omitzero"` // if it is held back: when its gates open; zero if unknown

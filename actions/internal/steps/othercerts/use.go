@@ -95,6 +95,7 @@ func (c *Certificate) compareServed(ctx context.Context, p engine.Probe, now tim
 		use.Reason = display.Message("%s serves another certificate, for %q", use.Address, display.Short(certificate.Subject(served), 100))
 		return refuse(use.Reason, display.Message("reload its service if the file is new; otherwise correct port and address in its entry"))
 	}
+	use.NotAfter = served.NotAfter.UTC().Format(time.RFC3339)
 	if use.State = string(kube.Stale); now.After(served.NotAfter) {
 		use.State = string(kube.Refused)
 	}

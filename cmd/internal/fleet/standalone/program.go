@@ -103,6 +103,7 @@ func (d *driver) note(t fleet.Task, report fleet.Report) {
 	seen.remember(before)
 	if t.Step == fleet.Verify || t.Step == fleet.Recheck {
 		seen.Run = cmp.Or(seen.Run, before.Run)
+		seen.LastDays = before.LastDays // A health check has neither all hosts nor the threshold of the playbook.
 	}
 	passed := seen.Outcome == fleet.Healthy || seen.Outcome == fleet.NoKubernetes
 	playbookHasReported := slices.Contains([]fleet.Outcome{fleet.Changed, fleet.NotDue, fleet.Waiting, fleet.Postponed, fleet.Busy}, before.Outcome)

@@ -24,7 +24,7 @@ func (c *Controller) row(of fleet.Cluster, s sighting) view.FleetCluster {
 	return view.FleetCluster{
 		Name: of.Name, Wave: c.Fleet.Waves[of.Wave].Name, Labels: labels, Inventory: of.Inventory, RunDir: c.Dir(of.Name),
 		State: cmp.Or(string(s.Outcome), view.Unknown), Attention: s.Attention, Urgent: s.Urgent, Expires: s.Expires, Seen: s.At, Run: s.Run, Reason: s.Reason, Next: s.Next,
-		Fix: s.Fix, Alone: member{c, of},
+		LastDays: s.LastDays, Fix: s.Fix, Alone: member{c, of},
 	}
 }
 

@@ -87,7 +87,8 @@ type FleetCluster struct {
 	Name      string            `json:"name" doc:"name of the cluster"`
 	State     string            `json:"state" enum:"urgent|manual|lost|unhealthy|interrupted|failed|offline|busy|waiting|attention|postponed|unknown|unapproved|due|running|soaking|changed|healthy|not-due|fine|undone|untouched" doc:"its state, or its progress in a rollout"`
 	Attention bool              `json:"attention,omitempty" doc:"there is a problem that the playbook does not fix"`
-	Urgent    bool              `json:"urgent,omitempty" doc:"a certificate expires before the postponed run can take place"`
+	Urgent    bool              `json:"urgent,omitempty" doc:"a certificate will expire unless a person acts"`
+	LastDays  bool              `json:"last_days,omitempty" doc:"a certificate in use is due, and has less than ten days left"`
 	Reason    string            `json:"reason,omitempty" doc:"why it has this state, what needs attention, or what a run would do"`
 	Next      []string          `json:"next,omitempty" examples:"[['or undo it: certbook rollback RUN']]" doc:"what to do about it"`
 	Expires   time.Time         `json:"expires,omitzero" doc:"when its first certificate expires; if it is offline, as last seen"`

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/kube"
 	"certbook/cmd/internal/fleet"
 	"certbook/engine/metrics"
 	"certbook/engine/notify"
@@ -142,6 +143,21 @@ func (d *FleetDocument) WithEarlierMetrics(file string, all []fleet.Cluster) *Fl
 	return &both
 }
 
+// FailInLastDays makes the clusters urgent that a timer leaves in their last days, whatever has kept it from renewing them.
+func (d *FleetDocument) FailInLastDays() {
+	for i := range d.Clusters {
+		c := &d.Clusters[i]
+		if !c.LastDays || c.level() >= failed {
+			continue
+		}
+		c.State, c.Urgent = string(fleet.Urgent), true
+		c.Reason = strings.TrimSpace(display.Message("certificates in use have less than %s left", display.Duration(kube.LastDays)) + "\n" + c.Reason)
+		if c.Alone == nil && c.Next == nil {
+			c.Next = []string{display.Message("renew it alone at its site, with the playbook, overlays and variables of the rollout")}
+		}
+	}
+}
+
 // Message returns the one message about a rollout, or nil if there is nothing to say. changed counts the
 // clusters that were changed since the last one.
 func (d *FleetDocument) Message(id string, changed int) *notify.Message {
@@ -149,7 +165,8 @@ func (d *FleetDocument) Message(id string, changed int) *notify.Message {
 	has := func(l level) bool {
 		return slices.ContainsFunc(d.Clusters, func(c FleetCluster) bool { return c.level() == l })
 	}
-	if has(failed) || has(broken) || d.phase() == fleet.Halted {
+	isInLastDays := func(c FleetCluster) bool { return c.LastDays && c.level() == urgent }
+	if has(failed) || has(broken) || slices.ContainsFunc(d.Clusters, isInLastDays) || d.phase() == fleet.Halted {
 		m.About, m.Severity = append(m.About, notify.Failed), "critical"
 	}
 	if changed > 0 {

@@ -18,7 +18,7 @@ func (c Cluster) Look(ctx context.Context, playbook string) fleet.Report {
 	if out.Expires.IsZero() && out.Outcome != fleet.Offline && out.Outcome != fleet.Interrupted { // not every playbook looks at certificates
 		if r, err := c.read(ctx, "check"); err == nil {
 			checked := reportOf(r)
-			out.Expires, out.Due = checked.Expires, checked.Due
+			out.Expires, out.Due, out.LastDays = checked.Expires, checked.Due, checked.LastDays
 		}
 	}
 	if getsARun := out.Outcome == fleet.Due || out.Outcome == fleet.Failed; !getsARun {

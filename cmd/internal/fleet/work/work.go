@@ -15,7 +15,6 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/actions/kube"
 	"certbook/cmd/internal/fleet"
-	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/engine/system"
@@ -159,7 +158,7 @@ func reportOf(r *launch.Result) fleet.Report {
 	if !r.Report.Run.Plan {
 		out.Run = r.Report.Run.ID
 	}
-	out.Urgent = r.Urgent
+	out.Urgent, out.LastDays = r.Urgent, r.LastDays != ""
 	isChangedInPart := r.Outcome == launch.Changed && len(r.Report.Holds()) > 0
 	isHeld := r.Outcome == launch.Postponed || r.Outcome == launch.Waiting || isChangedInPart
 	switch {
@@ -173,7 +172,7 @@ func reportOf(r *launch.Result) fleet.Report {
 		out.Reason = cmp.Or(out.Reason, strings.Join(r.Unfinished, "\n"), found.Sentence())
 	}
 	if isHeld {
-		addHolds(&out, r.Report)
+		addHolds(&out, r)
 	}
 	if r.LogErr != nil {
 		out.Attention, out.Reason = true, cmp.Or(out.Reason, r.LogErr.Error())
@@ -182,19 +181,21 @@ func reportOf(r *launch.Result) fleet.Report {
 }
 
 // addHolds adds to the report of a cluster that it is held back, until when, and whether that is urgent.
-func addHolds(out *fleet.Report, rep *engine.Report) {
+func addHolds(out *fleet.Report, r *launch.Result) {
 	if out.Outcome != fleet.Postponed {
 		out.Outcome, out.Held = fleet.Waiting, true
 	}
-	for _, hold := range rep.Holds() {
+	for _, hold := range r.Report.Holds() {
 		if hold.Until.After(out.Opens) {
 			out.Opens = hold.Until
 		}
 	}
-	problems := report.Problems(rep)
+	problems := report.Problems(r.Report)
 	if i := slices.IndexFunc(problems, func(problem report.Note) bool { return problem.Urgent }); i >= 0 {
 		out.Reason += "\n" + problems[i].What
 		out.Next = append(out.Next, problems[i].Cure)
+	} else if r.LastDays != "" {
+		out.Reason += "\n" + r.LastDays
 	}
 }
 

@@ -1,0 +1,110 @@
+package overview
+
+import (
+	"slices"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/actions/kube"
+	"certbook/engine"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// A timer that leaves a certificate in its last days has failed, whatever the reason. This file decides that. The exit
+// code, the notification, the status, the metrics and fleets all take it from LastDays.
+
+// LastDays says which certificates in use are due and have less than [kube.LastDays] left, or returns "" if none has.
+// Each host is taken from the first of the reports that has read it. A report may be nil.
+func LastDays(now time.Time, reports ...*engine.Report) string {
+	var hosts, names, read []string
+	add := func(host string, certificates []string) {
+		if len(certificates) > 0 {
+			hosts, names = append(hosts, host), append(names, certificates...)
+		}
+	}
+	var all Overview
+	for _, rep := range reports {
+		if rep == nil {
+			continue
+		}
+		found := New(rep, now)
+		for _, h := range slices.Concat(found.Hosts, found.leftOutHosts()) {
+			if h.Expiry != nil && !slices.Contains(read, h.Host) {
+				read, all.Hosts = append(read, h.Host), append(all.Hosts, h)
+				add(h.Host, h.inLastDays(rep.Steps[h.Host], now))
+			}
+		}
+	}
+	for _, master := range all.Unchecked() {
+		add(master, all.servedInLastDays(master, now))
+	}
+	if len(hosts) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	return display.Message("certificates in use on %s have less than %s left: %s",
+		display.Names(hosts, most), display.Duration(kube.LastDays), display.Names(slices.Compact(names), 4))
+}
+
+// inLastDays returns the names of the host's certificates that are in their last days, on disk or at a port.
+func (h HostCheck) inLastDays(steps []*engine.StepReport, now time.Time) (names []string) {
+	var fingerprints []string
+	for _, c := range h.asServed().InLastDays(now) {
+		isCopyOfCA := c.IsCA && slices.Contains(fingerprints, c.SHA256)
+		if !isCopyOfCA && !wasProlonged(c, steps) {
+			names, fingerprints = append(names, c.Name), append(fingerprints, c.SHA256)
+		}
+	}
+	return names
+}
+
+// asServed returns the host's certificates, with the end of the predecessor where a port still serves that.
+func (h HostCheck) asServed() certs.Expiry {
+	served := *h.Expiry
+	served.Certificates = slices.Clone(served.Certificates)
+	for _, use := range h.Uses {
+		for i, c := range served.Certificates {
+			if c.Path == use.Path && use.NotAfter != "" {
+				served.Certificates[i].Due, served.Certificates[i].NotAfter = true, min(c.NotAfter, use.NotAfter)
+			}
+		}
+	}
+	return served
+}
+
+// wasProlonged reports whether some steps have replaced a certificate by one that ends later. One that is only valid
+// for a week is always due, and a timer that renews it every night does all that it should.
+func wasProlonged(c certs.Certificate, steps []*engine.StepReport) bool {
+	isPredecessor := func(old certs.Certificate) bool {
+		return old.Name == c.Name && old.NotAfter != "" && old.NotAfter < c.NotAfter
+	}
+	for _, step := range steps {
+		if earlier, ok := step.Outputs.(certs.Expiry); ok && slices.ContainsFunc(earlier.Certificates, isPredecessor) {
+			return !c.IsCA && c.State == string(kube.Due)
+		}
+	}
+	return false
+}
+
+// servedInLastDays returns the names of the certificates in their last days that a master serves whose files were not read.
+func (o Overview) servedInLastDays(node string, now time.Time) (names []string) {
+	for _, h := range o.Hosts {
+		before, _ := schema.ParseDuration(h.Expiry.DueWithin) // The action has written it.
+		dueWithin := before.Std() - before.Std()/4            // The master may have a timer of its own, which gets some time to act first.
+		for _, master := range h.Cluster.Masters {
+			for _, served := range master.Served {
+				if master.Node == node && endsWithin(served.NotAfter, min(dueWithin, kube.LastDays), now) {
+					names = append(names, served.Name)
+				}
+			}
+		}
+	}
+	return names
+}
+
+// endsWithin reports whether an expiry time of the outputs is known, and is less than some time away.
+func endsWithin(notAfter string, left time.Duration, now time.Time) bool {
+	end, err := time.Parse(time.RFC3339, notAfter)
+	return err == nil && end.Before(now.Add(left))
+}
