@@ -177,6 +177,7 @@ func (s site) planNames(plan planned, changed, restarted []string) {
 		}
 		if file, isFetched := strings.CutSuffix(change.Subject, " on the controller"); isFetched {
 			named = append(named, s.at("controller/"+file))
+			named = append(named, s.at("controller/certbook-exchange/.gitignore")) // It comes with the directory.
 		}
 	}
 	for _, link := range named {
