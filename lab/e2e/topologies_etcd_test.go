@@ -18,16 +18,17 @@ import (
 // These scenarios have an external etcd as kubernetes.io describes it: three members, and the CA's key on the first.
 
 // TestExternalEtcd renews etcd on its own hosts, and brings the masters a client certificate for it. It rolls that back,
-// repeats it with restarts, and then renews the masters.
+// repeats it with restarts, and then renews the masters. A year later, the default timer does all of that.
 func TestExternalEtcd(t *testing.T) {
 	on(t, cluster.Options{ExternalEtcd: true})
 	require.NoError(t, lab.ExpireAll(t.Context(), 24*time.Hour))
 	before := pkiFiles(t)
 
 	// Without names, the run would renew the other certificates, which are in their last days.
-	refused := play(t, "--set", "exchange="+t.TempDir(), "--set", dueElsewhere, "--set", "names=[apiserver-etcd-client]")
-	require.Equal(t, 3, refused.code, refused.stderr)
-	require.Contains(t, refused.stderr, "the playbook external-etcd does this")
+	left := play(t, "--set", "exchange="+t.TempDir(), "--set", dueElsewhere, "--set", "names=[apiserver-etcd-client]")
+	require.Equal(t, attention, left.code, left.stderr)
+	require.Contains(t, left.findings(), "certbook run external-etcd")
+	require.NotContains(t, left.stderr, "external CA")
 	require.Equal(t, before, pkiFiles(t))
 
 	exchange := filepath.Join(t.TempDir(), "exchange")
@@ -59,6 +60,14 @@ func TestExternalEtcd(t *testing.T) {
 	requireServed(t, nil)
 	requireWorks(t)
 	requireUnchanged(t, succeeds(t, "external-etcd", "--set", "exchange="+exchange))
+
+	require.NoError(t, lab.ExpireAll(t.Context(), 24*time.Hour))
+	before = pkiFiles(t)
+	t.Chdir(t.TempDir())
+	code, stdout, stderr, _ = call(t, "run", "--unattended", "-i", lab.Path("inventory.yaml"), "--set", dueElsewhere, "--run-dir", runDir)
+	requireDone(t, code, stdout+stderr)
+	requireOneMemberAtATime(t)
+	requireRestored(t, before, exchange)
 }
 
 // TestExternalEtcdExpired restores three masters and three members of etcd, whose certificates have all expired, and
