@@ -139,6 +139,8 @@ func awaitAllComponents(t *testing.T) {
 		return onLastMaster(t,
 			"for c in kubelet etcd kube-apiserver kube-controller-manager kube-scheduler; do works $c; done")
 	})
+	// A scheduler that has started without an API server is healthy long before it leads, and the gate needs a leader.
+	leading(t)
 }
 
 // footprint describes the certificates, the backups and the kubelet of each master.
