@@ -37,7 +37,7 @@ func (o order) load(file string) (*fleet.Fleet, error) {
 	if o.Playbook == "" || looksLikeAFile(o.Playbook) {
 		return nil, wrongUsage{display.Errorf("--playbook %q is no name; give the file to --playbook of each worker, and here its name without .yaml", o.Playbook)}
 	}
-	if err := checkVariables(o.Set); err != nil {
+	if err := checkNewVariables(o.Set); err != nil {
 		return nil, wrongUsage{err}
 	}
 	f, err := fleet.Load(file)

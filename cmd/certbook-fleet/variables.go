@@ -21,7 +21,7 @@ func checkVariables(set []string) error {
 			return err
 		}
 		if _, secrets := schema.Scrub(name, text); secrets > 0 {
-			return display.Errorf("--set %s looks like a secret, and Temporal would store it; put it into the secrets of the inventories", name)
+			return secretInHistory(name)
 		}
 		if setflag.IsRedacted(flag) {
 			return display.Errorf("--set %s has REDACTED instead of a secret; put the real value there", name)
@@ -31,6 +31,20 @@ func checkVariables(set []string) error {
 		}
 	}
 	return nil
+}
+
+// checkNewVariables is [checkVariables] for a new rollout or schedule. Those that Temporal already has may set a webhook.
+func checkNewVariables(set []string) error {
+	for _, flag := range set {
+		if name, _, _ := strings.Cut(flag, "="); setflag.IsPassword(flag) {
+			return secretInHistory(name)
+		}
+	}
+	return checkVariables(set)
+}
+
+func secretInHistory(name string) error {
+	return display.Errorf("--set %s looks like a secret, and Temporal would store it; put it into the secrets of the inventories", name)
 }
 
 // checkAllowedNames checks the values of --allow-set.

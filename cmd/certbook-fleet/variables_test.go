@@ -24,6 +24,13 @@ func TestWorkerAcceptsOnlyPlainValuesOfAllowedVariables(t *testing.T) {
 	}
 }
 
+func TestOnlyANewRolloutRefusesAWebhook(t *testing.T) {
+	set := []string{"webhook=https://chat.example.net/T0KEN"}
+	_, err := order{Playbook: defaultPlaybook, Set: set}.load("fleet.yaml")
+	assert.ErrorContains(t, err, "--set webhook looks like a secret")
+	assert.NoError(t, (&site{variables: []string{"webhook"}}).acceptVariables(set))
+}
+
 func TestSuggestedStartHasNoPasswords(t *testing.T) {
 	s := state{Rollout: &fleet.Rollout{Playbook: defaultPlaybook}, Set: []string{"lb=https://ops:hunter2@lb/", "login=ops:hunter3", "log=all"}}
 	s.keepRedacted(resultOf(fleet.Report{RedactedSet: []string{"login=ops:REDACTED"}}, fleet.Wave{}).RedactedSet)
