@@ -72,6 +72,7 @@ func (s session) check(ctx context.Context, f *fleet.Fleet, o checking) error {
 	if last, phase, err := s.current(ctx); err == nil { // There may be no rollout, or no worker that knows its state.
 		doc.ShowRollout(s.document(last, phase))
 	}
+	s.adviseFixes(doc, f)
 	switch o.output {
 	case "json":
 		err = json.NewEncoder(s.out).Encode(doc)
@@ -142,9 +143,7 @@ func (s session) checkDocument(f *fleet.Fleet, found map[string]checked) *view.F
 	doc := &view.FleetDocument{APIVersion: report.APIVersion, Fleet: f.Name, Command: view.Check, Time: time.Now().UTC()}
 	doc.RunCommand = s.command("start")
 	doc.Waves = view.Waves(f.Waves)
-	siteOf := map[string]string{}
 	for _, cluster := range f.Clusters {
-		siteOf[cluster.Name] = cluster.Site
 		result := found[cluster.Name]
 		row := view.FleetCluster{
 			Name: cluster.Name, Wave: f.Waves[cluster.Wave].Name, Labels: maps.Clone(cluster.Labels),
@@ -167,11 +166,17 @@ func (s session) checkDocument(f *fleet.Fleet, found map[string]checked) *view.F
 		}
 		doc.Clusters = append(doc.Clusters, row)
 	}
+	return doc
+}
 
-	// A rollout through Temporal would give the playbook to all clusters, so the advice is a rollout at the site.
+// adviseFixes advises rollouts at the sites, because one through Temporal would give the playbook to all clusters.
+func (s session) adviseFixes(doc *view.FleetDocument, f *fleet.Fleet) {
+	siteOf := map[string]string{}
+	for _, cluster := range f.Clusters {
+		siteOf[cluster.Name] = cluster.Site
+	}
 	doc.AdviseFixes(func(fix, clusters []string) string {
 		atSite := command.New("fleet", "run", s.file).Add(fix...).Add("--limit", strings.Join(clusters, ","))
 		return display.Message("at site %s, with the --run-dir of its worker: %s", siteOf[clusters[0]], atSite)
 	})
-	return doc
 }

@@ -33,6 +33,8 @@ var mayReadMessages = map[string]string{
 	// Released formats have only the text.
 	"engine/log_message_parsing.go": "audit logs",
 	"actions/plugin/plugin.go":      "the description of a plug-in",
+
+	"cmd/internal/fleet/view/halt.go": "the advice in the stored results of a fleet",
 }
 
 // TestNoDecisionByWording keeps messages free to be reworded: no code searches in one, or compares it with a text

@@ -168,10 +168,14 @@ func (j *fleetJob) survey(ctx context.Context, look func(ctx context.Context, do
 func (j *fleetJob) plan(ctx context.Context, dismiss []string) (*fleetview.FleetDocument, error) {
 	return j.survey(ctx, func(ctx context.Context, done func()) (*fleetview.FleetDocument, error) {
 		doc, err := j.Plan(ctx, j.playbook, dismiss, done)
-		if err == nil {
+		if err != nil {
+			return doc, err
+		}
+		status, unreadable := j.Status() // 'fleet status' reports a rollout that cannot be read.
+		if isHalted := unreadable == nil && doc.ShowHalt(status); !isHalted {
 			doc.RunNotes = j.differences(append(dueIn(doc), doc.Lacks.Clusters()...))
 		}
-		return doc, err
+		return doc, nil
 	})
 }
 

@@ -63,6 +63,8 @@ type locksDocument struct {
 type statusDocument struct {
 	APIVersion string           `json:"apiVersion" enum:"certbook/v1" doc:"the version of this format"`
 	Clusters   []status.Cluster `json:"clusters" doc:"the clusters that this machine has checked"`
+
+	ExpiredFleets []expiredFleet `json:"expired_fleets,omitempty" doc:"the fleets whose last result has an expired cluster"`
 }
 
 func printJSON(std streams, v any) error {

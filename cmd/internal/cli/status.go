@@ -7,6 +7,7 @@ import (
 	"certbook/actions/certs"
 	"certbook/actions/status"
 	"certbook/cmd/internal/fleet"
+	"certbook/cmd/internal/fleet/standalone"
 	"certbook/engine/history"
 	"certbook/engine/timer"
 	"certbook/playbooks/launch"
@@ -26,7 +27,7 @@ the last run ended, when the next renewal is due, and what you have to do. It
 connects to no host; 'certbook check' does.
 
 The exit code is 3 if something needs attention, and 4 if a certificate has
-expired.`,
+expired, also in the last result of a fleet.`,
 		Args: arguments(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			if err := checkOutput(output, textFormats); err != nil {
@@ -45,8 +46,17 @@ func showStatus(std streams, runDir, output string) error {
 	runs, unread := history.Dir(runDir).Runs()
 	now := time.Now()
 	list = status.WithRunsAndLoader(list, runs, launch.RunDirFlag(runDir), now, launch.Loader)
+	fleets := standalone.KnownFleets(runDir)
+	expired := expiredAmong(fleets)
+	if outer := runDirOfFleet(runDir); outer != "" {
+		fleets = standalone.KnownFleets(outer)
+	}
+	waits := waitForCanaries(list, fleets, now)
+	if output != "json" {
+		printExpiredFleets(std, expired)
+	}
 	if output == "json" {
-		if err := printJSON(std, statusDocument{apiVersion, list}); err != nil {
+		if err := printJSON(std, statusDocument{apiVersion, list, expired}); err != nil {
 			return err
 		}
 	} else if style := std.style(std.out, false); len(list) == 0 {
@@ -54,9 +64,10 @@ func showStatus(std streams, runDir, output string) error {
 		fmt.Fprintln(std.out, style.Say("No cluster is known here yet. To check one and record it: %s", record))
 		fmt.Fprintln(std.out, style.Say("That checks this machine. To name the masters, add -i m1,m2,m3 or -i FILE."))
 	} else {
-		status.TextIn(style.Language, std.out, list, now, timer.Installed(timer.Dir), style.Width)
+		needsNoTimer := timer.Installed(timer.Dir) || waits // A timer for one cluster would pass the canary, too.
+		status.TextIn(style.Language, std.out, list, now, needsNoTimer, style.Width)
 	}
-	if names := fleet.Names(runDir); names != nil {
+	if names := fleet.Names(runDir); len(names) > len(expired) {
 		show := std.onThisMachine("fleet", "status", "FILE").String()
 		fmt.Fprintln(std.err, std.style(std.err, false).Say("Fleets are not shown here (%s): %s", display.Line(display.Names(names, 5)), show))
 	}
@@ -66,6 +77,9 @@ func showStatus(std streams, runDir, output string) error {
 	}
 	if len(errs) > 0 {
 		return &exitError{code: 1, text: display.Message("cannot read all files in %s; for details, use 'certbook audit verify'", runDir)}
+	}
+	if expired != nil {
+		return &exitError{code: 4}
 	}
 	code := 0
 	for _, c := range list {

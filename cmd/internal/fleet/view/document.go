@@ -34,6 +34,8 @@ type FleetDocument struct {
 	starving, haltsAt []string // see [fleet.Outlook]
 	recovered         []string // of a check: the clusters that have halted the last rollout, and are healthy again
 
+	haltedBeforePlan *FleetRollout // Of a plan, it is the last rollout if that is halted at its canary.
+
 	RunCommand string   `json:"-"` // with which to change the clusters that are due
 	RunLabel   string   `json:"-"` // It says which command that is, if there is a choice.
 	RunOthers  []string `json:"-"` // These lines follow that command, and have the other ones.
@@ -63,6 +65,8 @@ type FleetRollout struct {
 	Undoes    string   `json:"undoes,omitempty" doc:"for a rollback: the ID of the rollout that it undoes"`
 	Unproven  []string `json:"unproven,omitempty" examples:"[[dev]]" doc:"the clusters that have halted it because they are not healthy"`
 	NextStage string   `json:"next_stage,omitempty" doc:"in the waiting phase: the stage that a key rotation is waiting for"`
+
+	halt *canaryHalt // It is nil unless the rollout has halted at its canary.
 }
 
 // FleetWave is a wave in a [FleetDocument].

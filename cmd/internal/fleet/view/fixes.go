@@ -12,9 +12,11 @@ const clustersPerFix = 20
 
 // AdviseFixes gives advice to the clusters whose problem the rollout of another playbook fixes, such as a CA that
 // ends soon. Clusters of one site that need the same rollout share one command, those that expire first together.
+// Clusters that wait for a failed canary get no command.
 //
 // command returns the command line that rolls fix, a playbook with its flags, out to some clusters.
 func (d *FleetDocument) AdviseFixes(command func(fix, clusters []string) string) {
+	d.holdAdviceBack()
 	byUrgency := slices.SortedStableFunc(slices.Values(d.Clusters), byExpiry)
 	sameFix := groups(byUrgency, func(c FleetCluster) string {
 		if c.level() != minor && c.level() != urgent { // A cluster that has failed needs other advice first.

@@ -33,6 +33,7 @@ func Summary(r *fleet.Rollout, phase fleet.Phase, until time.Time, command strin
 	if first := r.FirstLeft(); first != nil {
 		out.FirstLeft, out.Expires = first.Name, first.Expires
 	}
+	out.halt = canaryHaltOf(r, out)
 	return out
 }
 

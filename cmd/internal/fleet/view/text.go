@@ -227,6 +227,10 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 	if d.haltsAt != nil {
 		waits = append(waits, l.Say("The rollout would halt, because these are not healthy: %s.", l.Names(d.haltsAt, 4)))
 	}
+	if r := d.haltedBeforePlan; r != nil && d.haltsAt == nil {
+		book := display.Line(filepath.Base(r.Playbook))
+		waits = append(waits, l.Say("The last rollout of %s has halted at its canary: %s.", book, l.Names(r.halt.failed, 4)))
+	}
 	r := d.Rollout
 	if r == nil {
 		return waits
@@ -293,6 +297,8 @@ func (d *FleetDocument) next(l display.Language) (label, line string) {
 		return "", ""
 	case d.haltsAt != nil:
 		return l.Say("when that is fixed, continue:"), d.RunCommand
+	case d.haltedBeforePlan != nil:
+		return l.Say("when that is fixed, continue:"), d.haltedBeforePlan.Command
 	case phase == fleet.Approval && d.ApproveCommand != "":
 		return l.Say("to approve these plans:"), d.ApproveCommand
 	case phase == fleet.Approval:

@@ -1,0 +1,66 @@
+//go:build full
+
+package fleet_test
+
+import (
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The canary's run has failed a new test, and was rolled back. So nothing but the advice protects the next cluster.
+func TestNoAdviceLeadsPastAFailedCanary(t *testing.T) {
+	t.Parallel()
+	g := newSandboxFleet(t, 2)
+	file := g.path("fleet.yaml")
+	g.write("fleet.yaml", "%s", "{version: 1, retries: 0, waves: [{name: canary, selector: {name: c1}}, {name: rest}], "+
+		"clusters: [{name: c1, inventory: c1/inventory.yaml}, {name: c2, inventory: c2/inventory.yaml}]}")
+	g.write("smoke.yaml", "%s", "{version: 1, name: smoke, insert: [{at: after_host, steps: "+
+		"[{id: smoke, action: run-command, with: {argv: ['false'], harmless: true}}]}]}")
+	g.exits(3, "check", "-i", g.path("c2/inventory.yaml"))
+	require.Contains(t, g.exits(3, "status"), "certbook run")
+
+	changes := regexp.MustCompile(`certbook (run|fleet run|install-timer) .*`)
+	again := changes.FindAllString(g.exits(1, "fleet", "run", file, "-f", g.path("smoke.yaml"), "--yes"), -1)
+	require.Len(t, again, 1)
+	for _, text := range []string{
+		g.exits(0, "fleet", "plan", file),
+		g.exits(0, "fleet", "plan", file, "--limit", "c2"),
+		g.exits(3, "fleet", "check", file),
+		g.exits(3, "fleet", "status", file),
+	} {
+		require.Contains(t, text, "has halted")
+		require.Equal(t, again, changes.FindAllString(text, -1), text)
+	}
+	for _, format := range []string{"text", "json"} {
+		text := g.exits(3, "status", "-o", format)
+		require.Contains(t, text, "has passed its canary, c1")
+		require.NotRegexp(t, changes, text)
+	}
+}
+
+func TestStatusKnowsOfAnExpiredFleet(t *testing.T) {
+	t.Parallel()
+	g := newGated(t)
+	g.exits(0, "status")
+	g.exits(3, "fleet", "check", g.path("fleet.yaml"))
+	g.exits(0, "status")
+
+	const result = `{"b": {"outcome": "due", "inventory": %q, "at": "2020-01-01T00:00:00Z", "expires": "2020-01-09T00:00:00Z"}}`
+	g.write("runs/fleets/fleet/clusters.json", result, g.path("b.yaml"))
+	text := g.exits(4, "status")
+	require.Contains(t, text, "The fleet fleet has clusters whose certificates have expired or are not valid: b.")
+	require.Contains(t, text, "certbook fleet check "+g.path("fleet.yaml")+" --run-dir "+g.path("runs"))
+	require.Regexp(t, `(?s)"expired_fleets".*"b"`, g.exits(4, "status", "-o", "json"))
+
+	g.write("fleet.yaml", "%s", "version: 1\nclusters: [")
+	g.exits(4, "status")
+	g.write("fleet.yaml", "%s", "version: 1\nclusters: [{inventory: a.yaml}]\n")
+	g.exits(0, "status")
+	g.write("fleet.yaml", "%s", "version: 1\nclusters: [{inventory: b.yaml}]\n")
+	g.exits(4, "status")
+	require.NoError(t, os.Remove(g.path("fleet.yaml")))
+	g.exits(0, "status")
+}

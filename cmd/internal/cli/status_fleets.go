@@ -1,0 +1,68 @@
+package cli
+
+import (
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"certbook/actions/status"
+	"certbook/cmd/internal/fleet"
+	"certbook/cmd/internal/fleet/standalone"
+	"certbook/schema/display"
+)
+
+// expiredFleet is a fleet whose last result has an expired cluster.
+type expiredFleet struct {
+	Name     string   `json:"name" doc:"name of the fleet"`
+	File     string   `json:"file" doc:"path of its file"`
+	Clusters []string `json:"clusters" examples:"[[prod]]" doc:"the clusters with a certificate that has expired or is not valid"`
+}
+
+func expiredAmong(fleets []standalone.Known) (list []expiredFleet) {
+	for _, known := range fleets {
+		if clusters := known.Status.Expired(); clusters != nil {
+			list = append(list, expiredFleet{known.Status.Fleet, known.File, clusters})
+		}
+	}
+	return list
+}
+
+func printExpiredFleets(std streams, list []expiredFleet) {
+	style := std.style(std.out, false)
+	for _, f := range list {
+		problem := style.Say("The fleet %s has clusters whose certificates have expired or are not valid: %s.", f.Name, style.Names(f.Clusters, 8))
+		fmt.Fprintln(std.out, display.Wrap(display.Line(problem), style.Width, 2))
+		check := std.onThisMachine("fleet", "check", f.File).String()
+		fmt.Fprintf(std.out, "%s\n\n", display.Labeled(style.Say("to check them again, and see what to do:"), check, style.Width))
+	}
+}
+
+// waitForCanaries takes the commands from the status that would lead past a failed canary. It reports whether any
+// cluster waits for one.
+func waitForCanaries(list []status.Cluster, fleets []standalone.Known, now time.Time) (waits bool) {
+	reasons := map[string]string{} // by inventory
+	for _, known := range fleets {
+		for _, row := range known.Status.Clusters {
+			if reason := known.Status.WaitsForCanary(row); reason != "" {
+				reasons[resolved(row.Inventory)] = reason
+			}
+		}
+	}
+	for i, c := range list {
+		if reason := reasons[resolved(c.Inventory)]; reason != "" {
+			list[i].Wait(reason, now)
+			waits = true
+		}
+	}
+	return waits
+}
+
+// runDirOfFleet returns the run directory in which a fleet has given one of its clusters this one, or "".
+func runDirOfFleet(ofCluster string) string {
+	ofCluster, _ = filepath.Abs(ofCluster) // If that fails, nothing matches.
+	runDir := filepath.Join(ofCluster, "..", "..", "..", "..")
+	if filepath.Dir(ofCluster) != filepath.Join(fleet.Dir(runDir, filepath.Base(filepath.Join(ofCluster, "..", ".."))), "clusters") {
+		return ""
+	}
+	return runDir
+}
