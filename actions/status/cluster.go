@@ -51,6 +51,7 @@ type Cluster struct {
 
 	memory memory
 	visit  visit
+	etcd   *Cluster      // It is set by Follow.
 	route  []advice.Step // It is set by Diagnose.
 	runDir string        // Commands need it to find its runs. It is "" for the default.
 

@@ -30,7 +30,7 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 	if c.reportsFailure() || c.LastDays != "" {
 		m.About = append(m.About, notify.Failed)
 	}
-	if ran && c.Run.Changed && c.Outcome == engine.OutcomeOK {
+	if c.changes(ran) != "" {
 		m.About = append(m.About, notify.Renewed)
 	}
 	m.About = append(m.About, news...)
@@ -44,7 +44,11 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 		m.Severity = "warning"
 	}
 	m.Title = c.title(m.About[0], ran)
-	m.Text = strings.TrimSpace(m.Title + "\n\n" + c.details(m.Title))
+	details := c.details(m.Title)
+	if changes := c.changes(ran); changes != m.Title { // A failure has taken the title.
+		details = strings.TrimSpace(changes + "\n" + details)
+	}
+	m.Text = strings.TrimSpace(m.Title + "\n\n" + details)
 	if c.Given != "" {
 		m.Title, m.Text = c.Name()+": "+m.Title, c.Name()+": "+m.Text
 	}
@@ -106,16 +110,16 @@ func (c Cluster) title(about string, ran bool) string {
 		return found.Sentence()
 	case hasFailed && !c.reportsFailure():
 		return c.LastDays
+	case hasFailed && c.hasEtcdFailed():
+		return c.failureOfEtcd()
 	case hasFailed && ran:
 		return fmt.Sprintf("%s on %s: %s", display.Line(c.Run.Playbook), worked, outcome(c.Outcome))
 	case hasFailed && (len(unread) > 0 || len(c.Hosts) == 0):
 		return "could not check " + cmp.Or(display.Names(unread, most), c.Name())
 	case hasFailed:
 		return "could not start a run on " + worked
-	case about == notify.Renewed && c.Run.Renewed > 0:
-		return fmt.Sprintf("renewed %s on %s", display.Count(c.Run.Renewed, "certificate"), cmp.Or(display.Names(c.visit.renewed, most), worked))
 	case about == notify.Renewed:
-		return fmt.Sprintf("%s has changed %s", display.Line(c.Run.Playbook), cmp.Or(display.Names(c.visit.changed, most), worked))
+		return c.changes(ran)
 	case len(c.Unfinished)+len(c.Locks) > 0:
 		return "a run on " + c.hostNames() + " is unfinished"
 	case len(c.Faults) > 0:

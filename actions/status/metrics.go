@@ -40,7 +40,7 @@ func (c Cluster) families() []metrics.Family {
 	renewed := metrics.Family{Name: "certbook_last_run_renewed_certificates", Help: "Certificates that the last run renewed."}
 	if c.Run != nil {
 		ended.Set(float64(c.Run.Ended.Unix()))
-		success.Set(number(c.Run.Outcome == engine.OutcomeOK || c.runHasWaited()))
+		success.Set(number((c.Run.Outcome == engine.OutcomeOK || c.runHasWaited()) && !c.hasEtcdFailed()))
 		renewed.Set(float64(c.Run.Renewed))
 	}
 	unfinished := metrics.Family{Name: "certbook_unfinished_runs", Help: "Runs that have left changes halfway, and locks that other runs have abandoned."}

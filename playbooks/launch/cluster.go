@@ -38,6 +38,8 @@ type known struct {
 	seen        atomic.Pointer[engine.Report] // The status recognizes the cluster by this report, whatever its inventory is called.
 	runsAtStart atomic.Pointer[history.Runs]  // It is only set during a run.
 
+	etcd etcdTurn // It is only set by [Job.Unattended].
+
 	dial func(context.Context, string) (engine.Machine, error) // Tests put hosts in memory in the place of the connections.
 }
 

@@ -88,6 +88,13 @@ func (c *Cluster) publish(ctx context.Context, found *status.Cluster, id string)
 	runs := c.runsAfter(id, found.Outcome, found.Waits)
 	status.In(c.opt.RunDir).Recognize(found, runs)
 	found.SetUnfinished(runs.Open(), RunDirFlag(c.opt.RunDir))
+	if c.opt.precedesRenewal && found.Outcome != engine.OutcomeInterrupted {
+		return c.keepForRenewal(ctx, found, id)
+	}
+	if c.etcd.found != nil {
+		found.Follow(*c.etcd.found)
+		c.etcd.found = nil
+	}
 	return c.publisher().Publish(ctx, found, id)
 }
 

@@ -127,6 +127,7 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 	}
 	if (ctl.Workers || j.isCheck()) && !m.addsHosts {
 		j.addEtcdHosts(ctx, rep, m, ctl)
+		j.cluster.reportHeldEtcd(rep)
 	}
 	if !m.addsHosts {
 		j.cluster.seen.Store(rep)

@@ -57,6 +57,8 @@ type Options struct {
 
 	isRepair bool // 'certbook repair' starts the run.
 
+	precedesRenewal bool // The timer of a renewal starts the run, and publishes one result for both.
+
 	// continuesRun is set if the run resumes or undoes another one. An earlier release may have begun that with
 	// documents that are refused today, and they must stay as they are.
 	continuesRun bool

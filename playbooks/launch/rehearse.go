@@ -58,6 +58,7 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 	if r.LastDays != "" && len(r.Report.Holds()) > 0 {
 		errs = append(errs, display.Errorf("the renewal is held back, although %s", r.LastDays))
 	}
+	errs = append(errs, j.rehearseEtcd(ctx, r, ctl))
 	if reason := gate.Unlocked(r.Report); reason != "" {
 		errs = append(errs, errors.New(display.Message("a timer renews nothing while the cluster cannot be locked: %s", reason)))
 	}

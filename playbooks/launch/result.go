@@ -48,6 +48,10 @@ type Result struct {
 	// WhenOpen is set for a plan in which a gate is closed. It is what a run will do once all gates are open.
 	WhenOpen *Result
 
+	// Etcd is how external-etcd has ended, if an unattended renewal has given that its turn first. The other fields are
+	// only about what came after it.
+	Etcd *Result
+
 	News string // of an unattended check: its message, unless that was sent recently
 
 	Unfinished []string // lines about other runs that have left changes halfway, and what to do

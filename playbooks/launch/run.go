@@ -164,6 +164,9 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 		if ctl.Workers || j.isCheck() {
 			j.addWorkers(ctx, rep, m, ctl.Stop)
 			j.addEtcdHosts(ctx, rep, m, ctl)
+			j.cluster.reportHeldEtcd(rep)
+		} else {
+			j.addReadableEtcdHosts(ctx, rep, m, ctl)
 		}
 		j.cluster.seen.Store(rep)
 		j.adviser().WarnOfWorkers(rep, j.Workers())

@@ -18,10 +18,8 @@ import (
 	"certbook/schema/display"
 )
 
-// Unattended runs the job if it would change something, and asks for no confirmation. Otherwise it
-// writes no log and has no events, and the result is that of its plan. While another run works on
-// the hosts, it waits, at most for about the given time.
-func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (*Result, error) {
+// waitAndRunIfDue repeats runIfDue while another run works on the hosts, at most for about the given time.
+func (j *Job) waitAndRunIfDue(ctx context.Context, wait time.Duration, ctl Control) (*Result, error) {
 	if r, err := j.storedResult(ctl.ID); r != nil || err != nil {
 		return r, err
 	}
@@ -72,6 +70,12 @@ func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job,
 	}
 	if r, err = j.lookBehindGates(ctx, r, m, ctl); err != nil {
 		return nil, j, err
+	}
+	if etcd := j.renewEtcdFirst(ctx, r, ctl); etcd != nil {
+		if etcd.Outcome == Busy || etcd.Outcome == Interrupted {
+			return etcd, j, nil
+		}
+		return j.runIfDue(ctx, ctl)
 	}
 	if j.settleWithoutRun(ctx, plan, r, m, ctl) {
 		return r, j, nil

@@ -208,10 +208,7 @@ func (l job) finish(ctx context.Context, rep result) error {
 	}
 	printErr := l.printReport(rep)
 	style := std.style(std.err, false)
-	for _, line := range l.leftovers(rep) {
-		fmt.Fprintln(std.err, display.Wrap(style.Text(line), style.Width, 2))
-	}
-	fmt.Fprintln(std.err, style.Say("audit log: %s", rep.Log))
+	l.printWhereToLook(rep)
 	for _, hint := range []string{l.kubeconfigHint(rep), l.timerHint(rep)} {
 		if hint != "" {
 			fmt.Fprintln(std.err, hint)

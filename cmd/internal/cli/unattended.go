@@ -41,10 +41,17 @@ func runUnattended(ctx context.Context, std streams, docs documents, opt options
 	if errors.Is(err, launch.ErrInterrupted) {
 		err = &exitError{code: 130, text: display.Message("interrupted while waiting for another run; nothing was changed")}
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		cluster.NotStarted(ctx, err)
 		return err
+	}
+	etcdErr := l.finishEtcd(ctx, r)
+	return l.worseOf(etcdErr, l.finishUnattended(ctx, cluster, r), r)
+}
+
+// finishUnattended prints the result of a timer's run or check, and returns the error for its exit code.
+func (l job) finishUnattended(ctx context.Context, cluster *launch.Cluster, r result) error {
+	switch {
 	case !r.Report.Run.Plan:
 		return l.finish(ctx, r)
 	case r.Outcome == launch.Interrupted:

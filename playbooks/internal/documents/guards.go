@@ -40,6 +40,16 @@ func (l *Loaded) guards() (guards []schema.Step) {
 	return slices.DeleteFunc(guards, func(step schema.Step) bool { return !isGuard(step) || step.Off != "" })
 }
 
+// GuardsBesideSteps returns the ids of the guards that stand at no hook point of the playbook.
+func (l *Loaded) GuardsBesideSteps() (ids []schema.Text) {
+	for _, guard := range l.guards() {
+		if !hasStep(l.stepsAtPlaces(), guard) {
+			ids = append(ids, guard.ID)
+		}
+	}
+	return ids
+}
+
 // UnplacedGuards returns the ids of the guards for which the playbook has neither the step nor the place that their
 // overlay names. check and prune do not change the cluster, and need none.
 func (l *Loaded) UnplacedGuards() (ids []schema.Text) {
