@@ -55,7 +55,7 @@ func TestViewsAgreeWithTheHost(t *testing.T) {
 	_, tests, _ := clitest.Certbook(t, "check", "-i", s.Inventory, "-l", "m1", "-o", "junit")
 	require.Contains(t, tests, `<failure message="due">`)
 
-	summary := renew(0, "insert: [{before: gate, steps: [{id: window, action: postpone, with: {reason: only on Sundays}}]}]")
+	summary := renew(3, "insert: [{before: gate, steps: [{id: window, action: postpone, with: {reason: only on Sundays}}]}]")
 	require.Contains(t, summary, "expire in 8 days")
 	shown, page := agree()
 	for _, text := range []string{summary, shown, page} {

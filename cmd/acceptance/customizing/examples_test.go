@@ -64,7 +64,7 @@ func TestCustomizations(t *testing.T) {
 		require.Contains(t, out, reason+"\n")
 	}
 	code, out, calls = runWithExamples(t, s, "run", append(closedWindow(t), "--yes")...)
-	require.Zero(t, code)
+	require.Equal(t, 3, code)
 	require.Contains(t, out, "\n  not now  the maintenance window opens next on ")
 	require.Contains(t, out, "\nnext: when nothing holds it back any more, repeat the run: certbook run renew -i ")
 	require.Contains(t, out, "\nnext: or, if it cannot wait for the window: certbook run renew --set ignore_window=true -i ")

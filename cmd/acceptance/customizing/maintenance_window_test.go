@@ -37,7 +37,7 @@ func TestWindowDoesNotGuardAKubeconfigAlone(t *testing.T) {
 	inClosedWindow := slices.Concat(run, closedWindow(t), []string{"--set", "kubeconfig_users=[ops]"})
 	kubeconfig := s.Dir + "/m1/home/ops/.kube/config"
 
-	require.Contains(t, s.Exits(t, 0, inClosedWindow...), "not now")
+	require.Contains(t, s.Exits(t, 3, inClosedWindow...), "not now")
 	require.NoFileExists(t, kubeconfig, "the renewal is held back as a whole")
 
 	s.Exits(t, 0, run...)

@@ -83,8 +83,8 @@ func TestProductionExampleOnTheSandbox(t *testing.T) {
 	windowIsClosed := "window=" + closedHours()
 
 	before := s.Files(t)
-	for playbook, code := range map[string]int{"renew": 0, "rotate-ca": 0} {
-		require.Contains(t, s.Exits(t, code, command(run, playbook, windowIsClosed)...), "not now")
+	for _, playbook := range []string{"renew", "rotate-ca"} {
+		require.Contains(t, s.Exits(t, 3, command(run, playbook, windowIsClosed)...), "not now")
 	}
 	require.Empty(t, s.ChangedSince(t, before))
 	require.NoDirExists(t, s.Dir+"/m1/var/lib/certbook/rotation")

@@ -32,20 +32,20 @@ groups: {masters: {hosts: [m1]}, workers: {hosts: [down, up]}}
 	run := append([]string{"certbook", "run", "-i", inventory}, clitest.Overlay(t, "- {id: worker_heard, off: no API}\n")...)
 	before := files()
 
-	said := s.Exits(t, 0, append(append(run, "--yes", "--limit", "!down"), closedWindow(t)...)...)
+	said := s.Exits(t, 3, append(append(run, "--yes", "--limit", "!down"), closedWindow(t)...)...)
 	require.Contains(t, said, "the maintenance window opens next")
 	require.Equal(t, before, files())
 
 	byID := s.Dir + "/by-id.yaml"
 	nodetest.Put(t, byID, "version: 1\ninsert: [{before: gate, steps: [{id: later, action: postpone, with: {reason: later}}]}]\n", 0o600)
-	said = s.Exits(t, 0, append(run, "--yes", "--limit", "!down", "-f", byID)...)
+	said = s.Exits(t, 3, append(run, "--yes", "--limit", "!down", "-f", byID)...)
 	require.Contains(t, said, "workers wait for a run that")
 	require.Equal(t, before, files())
 
 	ownPlay := s.Dir + "/own-play.yaml"
 	nodetest.Put(t, ownPlay, `{version: 1, insert: [{before: renew, plays: [
   {name: gates, hosts: masters, steps: [{id: later, action: postpone, with: {reason: later}}]}]}]}`, 0o600)
-	s.Exits(t, 0, append(run, "--yes", "--limit", "!down", "-f", ownPlay)...)
+	s.Exits(t, 3, append(run, "--yes", "--limit", "!down", "-f", ownPlay)...)
 	require.Equal(t, before, files(), "a gate for the masters also holds the workers back")
 
 	said = s.Exits(t, 5, append(run, "--unattended")...)

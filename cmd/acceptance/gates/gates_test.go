@@ -37,7 +37,7 @@ func siteWith(t *testing.T, plays ...string) site {
 func TestLastGateOfPlayGuardsTheRunOnItsHost(t *testing.T) {
 	s := siteWith(t, "name: a, steps: ["+notOnM2+", "+question+"]", "name: b, steps: ["+note+"], finally: ["+later+"]")
 	code, said := s.run(runMine + " --yes")
-	require.Zero(t, code)
+	require.Equal(t, 3, code)
 	require.Contains(t, said, "postponed on m2")
 	require.Equal(t, 1, strings.Count(said, "warning"), "only the root directories get one")
 	require.Equal(t, []string{"m1"}, s.changed("note"))
@@ -78,7 +78,8 @@ func TestResumedRunOnlyFinishesTheHalfDoneHost(t *testing.T) {
 	require.Empty(t, s.changed("later"))
 
 	s.write("closed", "")
-	_, said := s.run("resume --yes")
+	code, said := s.run("resume --yes")
+	require.Equal(t, 3, code)
 	require.Contains(t, said, "postponed on m2")
 	require.Equal(t, []string{"m1"}, s.changed("note"))
 	require.Equal(t, []string{"m1"}, s.changed("later"))

@@ -203,7 +203,7 @@ func TestPostponedRunOffersItsCommands(t *testing.T) {
 	require.Contains(t, nodetest.Text(t, sent), "cannot wait for the window: certbook run renew --set ignore_window=true -i ")
 
 	code, said := r.run("run --yes --limit m1" + flags)
-	require.Zero(t, code)
+	require.Equal(t, 3, code)
 	require.Contains(t, said, "next: when nothing holds it back any more, repeat the run: certbook run renew"+flags+" --limit m1\n")
 	_, command, _ := strings.Cut(said, "cannot wait for the window: certbook ")
 	_, said = r.run(command + " --yes")

@@ -69,7 +69,7 @@ func TestOneVerdict(t *testing.T) {
 func TestCAIsAnnounced(t *testing.T) {
 	t.Parallel()
 	fresh := offline(t, kubeadm.Options{})
-	for days, want := range map[int]int{5: 3, 360: 3, 370: 0} {
+	for days, want := range map[int]int{5: 4, 360: 3, 370: 0} {
 		m := clitest.Local(t, fresh.Copy(t))
 		kubeadm.Reissue(t, m.Tree, []string{"ca"}, time.Now().AddDate(-9, 0, 0), time.Now().AddDate(0, 0, days))
 		sent, channels := clitest.NotifyChannel(t)
