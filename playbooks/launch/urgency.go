@@ -19,7 +19,11 @@ func (j *Job) findLastDays(r *Result, m mode, dryRun *engine.Report) {
 	if len(hostsWhere(r.Report, func(h *engine.HostReport) bool { return h.Outdated })) > 0 {
 		dryRun = nil // Its certificates may have been replaced since.
 	}
-	r.LastDays = overview.LastDays(time.Now(), r.Report, r.check, dryRun)
+	lastKnown := func() []overview.HostCheck {
+		known, _ := j.adviser().Recognize(r.Report, nil)
+		return known.Hosts
+	}
+	r.LastDays = overview.LastDays(time.Now(), lastKnown, r.Report, r.check, dryRun)
 }
 
 // setUrgency marks the result of an unattended run that must not count as a success: a certificate will expire unless

@@ -15,8 +15,9 @@ import (
 // code, the notification, the status, the metrics and fleets all take it from LastDays.
 
 // LastDays says which certificates in use are due and have less than [kube.LastDays] left, or returns "" if none has.
-// Each host is taken from the first of the reports that has read it. A report may be nil.
-func LastDays(now time.Time, reports ...*engine.Report) string {
+// Each host is taken from the first of the reports that has read it. A report may be nil. lastKnown returns what
+// was last read on the hosts, and is only called if a worker or an etcd host could not be read now.
+func LastDays(now time.Time, lastKnown func() []HostCheck, reports ...*engine.Report) string {
 	var hosts, names, read []string
 	add := func(host string, certificates []string) {
 		if len(certificates) > 0 {
@@ -39,6 +40,13 @@ func LastDays(now time.Time, reports ...*engine.Report) string {
 	for _, master := range all.Unchecked() {
 		add(master, all.servedInLastDays(master, now))
 	}
+	if unread := slices.Concat(all.uncheckedWorkers(), all.uncheckedEtcdHosts()); len(unread) > 0 {
+		for _, h := range lastKnown() {
+			if h.Expiry != nil && slices.Contains(unread, h.Host) && !slices.Contains(read, h.Host) {
+				add(h.Host, h.agedUntil(now).inLastDays(nil, now))
+			}
+		}
+	}
 	if len(hosts) == 0 {
 		return ""
 	}
@@ -57,6 +65,21 @@ func (h HostCheck) inLastDays(steps []*engine.StepReport, now time.Time) (names 
 		}
 	}
 	return names
+}
+
+// agedUntil returns what was once read on the host, with the certificates that are due by now. It leaves out the
+// short-lived ones that were fine, because some program renews them often.
+func (h HostCheck) agedUntil(now time.Time) HostCheck {
+	before, _ := schema.ParseDuration(h.Expiry.DueWithin) // The action has written it.
+	aged := certs.Expiry{CAs: h.Expiry.CAs}
+	for _, c := range h.Expiry.Certificates {
+		start, _ := time.Parse(time.RFC3339, c.NotBefore)
+		if isShortLived := endsWithin(c.NotAfter, before.Std(), start); !isShortLived || c.Due {
+			c.Due = endsWithin(c.NotAfter, before.Std(), now)
+			aged.Certificates = append(aged.Certificates, c)
+		}
+	}
+	return HostCheck{Host: h.Host, Expiry: &aged}
 }
 
 // asServed returns the host's certificates, with the end of the predecessor where a port still serves that.

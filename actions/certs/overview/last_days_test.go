@@ -63,42 +63,55 @@ func TestWhichCertificatesHaveLastDays(t *testing.T) {
 			c.row.NotAfter = inDays(9)
 		}
 		want := map[bool]string{true: "certificates in use on m1 have less than 10d left: " + c.row.Name}[c.fails]
-		require.Equal(t, want, LastDays(tonight, readOnM1(masterWith(c.row))), name)
+		require.Equal(t, want, LastDays(tonight, nil, readOnM1(masterWith(c.row))), name)
 	}
 }
 
 func TestKubeletOfAWorkerHasNoLastDays(t *testing.T) {
 	worker := masterWith(certs.Certificate{Name: "kubelet-client", State: "due", NotAfter: inDays(9), RenewedBy: kube.ByKubelet, External: true})
 	worker.CAs = ""
-	require.Empty(t, LastDays(tonight, readOnM1(worker)))
+	require.Empty(t, LastDays(tonight, nil, readOnM1(worker)))
 }
 
 func TestShortLivedCertificateHasNoLastDaysWhileItIsProlonged(t *testing.T) {
-	require.Empty(t, LastDays(tonight, readOnM1(apiServerIn(6, kube.Due), apiServerIn(7, kube.Due))))
-	require.NotEmpty(t, LastDays(tonight, readOnM1(apiServerIn(6, kube.Due), apiServerIn(6, kube.Due))))
+	require.Empty(t, LastDays(tonight, nil, readOnM1(apiServerIn(6, kube.Due), apiServerIn(7, kube.Due))))
+	require.NotEmpty(t, LastDays(tonight, nil, readOnM1(apiServerIn(6, kube.Due), apiServerIn(6, kube.Due))))
 }
 
 func TestLastDaysOfWhatIsOnlySeenAtAPort(t *testing.T) {
 	fresh := apiServerIn(365, kube.OK)
 	for days, fails := range map[int]bool{9: true, 11: false} {
 		stale := certs.Proofs{Uses: []node.Use{{Path: "/apiserver.crt", State: "stale", NotAfter: inDays(days)}}}
-		require.Equal(t, fails, LastDays(tonight, readOnM1(fresh, stale)) != "", "the predecessor, with %d days", days)
+		require.Equal(t, fails, LastDays(tonight, nil, readOnM1(fresh, stale)) != "", "the predecessor, with %d days", days)
 
 		member := certs.Proofs{}
 		member.Etcd.Certificates = []certs.Certificate{
 			{Name: "etcd-server", Address: "192.0.2.1:2379", State: "due", NotAfter: inDays(days), RenewedBy: kube.ByIssuer, UsedBy: []string{kube.Etcd}},
 		}
-		require.Equal(t, fails, LastDays(tonight, readOnM1(fresh, member)) != "", "etcd, with %d days", days)
+		require.Equal(t, fails, LastDays(tonight, nil, readOnM1(fresh, member)) != "", "etcd, with %d days", days)
 
 		other := trust.Master{Node: "m2", Served: []trust.Served{{Name: "apiserver", NotAfter: inDays(days)}}}
 		rep := readOnM1(fresh, certs.Proofs{Cluster: trust.View{Masters: []trust.Master{other}}})
 		rep.Hosts["m1"].Unchecked = []string{"m2"}
-		require.Equal(t, fails, LastDays(tonight, rep) != "", "another master, with %d days", days)
+		require.Equal(t, fails, LastDays(tonight, nil, rep) != "", "another master, with %d days", days)
 	}
 }
 
 func TestLastDaysComeFromTheFirstReportThatHasTheHost(t *testing.T) {
 	due := readOnM1(apiServerIn(9, kube.Due))
-	require.Empty(t, LastDays(tonight, readOnM1(apiServerIn(365, kube.OK)), due))
-	require.NotEmpty(t, LastDays(tonight, readOnM1(), nil, due))
+	require.Empty(t, LastDays(tonight, nil, readOnM1(apiServerIn(365, kube.OK)), due))
+	require.NotEmpty(t, LastDays(tonight, nil, readOnM1(), nil, due))
+}
+
+func TestHostThatCannotBeReadHasLastDaysByItsLastKnownDates(t *testing.T) {
+	rep := readOnM1(apiServerIn(365, kube.OK))
+	rep.Hosts["m1"].UncheckedEtcdHosts = map[string]string{"e1": "connection refused"}
+	lastDays := func(host string, from, to int) string {
+		peer := masterWith(certs.Certificate{Name: "etcd-peer", State: "ok", NotBefore: inDays(from), NotAfter: inDays(to)})
+		return LastDays(tonight, func() []HostCheck { return []HostCheck{{Host: host, Expiry: &peer}} }, rep)
+	}
+	require.Equal(t, "certificates in use on e1 have less than 10d left: etcd-peer", lastDays("e1", -356, 9))
+	require.Empty(t, lastDays("e1", -354, 11))
+	require.Empty(t, lastDays("e1", -2, -1), "it is short-lived")
+	require.Empty(t, lastDays("e2", -356, 9), "it was left out on purpose")
 }

@@ -42,6 +42,7 @@ func TestTimerFailsEveryNightInTheLastDays(t *testing.T) {
 func TestListedCertificateBehindAGateHasLastDays(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+	s.Ends(0, "run", "--yes") // The API server of m3 has an old certificate in memory.
 	overlay := filepath.Join(s.Dir, "site.yaml")
 	nodetest.Put(t, overlay, `{version: 1, name: site,
   vars: {other_certificates: [{hosts: m1, file: /etc/kubernetes/pki/proxy.crt, key: /etc/kubernetes/pki/proxy.key, ca: ca}]},
