@@ -87,6 +87,9 @@ type Context struct {
 	// IgnoreWindows lets the run pass each step of maintenance-window, even if that window is closed.
 	IgnoreWindows bool
 
+	// SudoUsers is that of [certs.Controller].
+	SudoUsers []string
+
 	// Restraint is that of [certs.Controller].
 	Restraint func(certs.Need) advice.Advice
 
@@ -112,6 +115,7 @@ type Context struct {
 func Registry(c Context) engine.Registry {
 	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, BeyondLimit: c.BeyondLimit, Flags: c.Flags}
 	expiry.Restraint = c.Restraint
+	expiry.SudoUsers = c.SudoUsers
 	operator := basic.Operator{Ask: c.Ask, Unattended: c.Unattended, Yes: c.Yes, RealRun: c.RealRun}
 	renewal := renew.Operator{Unattended: c.Unattended || c.KeepsIssuers, NotForcing: c.NotForcing, Yes: c.Yes, ChangesIssuer: c.ChangesIssuer}
 	if c.RealRun {

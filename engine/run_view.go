@@ -36,6 +36,13 @@ func (v stepView) Entry() (name string, groups []string) {
 	return name, v.s.plan.Hosts[name].Groups
 }
 
+func (v stepView) SudoUser() string {
+	if conn, tells := v.s.machine().conn.(interface{ Sudoer() string }); tells {
+		return conn.Sudoer()
+	}
+	return ""
+}
+
 func (v stepView) Variable(name string) any {
 	if !v.s.plan.Reads(name) {
 		return nil

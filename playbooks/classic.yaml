@@ -41,7 +41,7 @@ plays:
     steps:
       - id: expiry
         action: check-expiry
-        with: {before: "${vars.renew_before}"}
+        with: {before: "${vars.renew_before}", users: "${vars.kubeconfig_users}"}
 
       - id: preflight
         action: preflight
@@ -143,7 +143,7 @@ plays:
         with:
           src: /etc/kubernetes/admin.conf
           dest: .kube/config
-          users: ${vars.kubeconfig_users}
+          users: ${concat(vars.kubeconfig_users, steps?.expiry?.admins ?? [])}
           merge: kubeconfig
           optional: true
 
@@ -187,7 +187,7 @@ plays:
       - id: result
         name: that the new certificates are valid
         action: check-expiry
-        with: {before: "${vars.renew_before}", final: true}
+        with: {before: "${vars.renew_before}", users: "${vars.kubeconfig_users}", final: true}
 
       - id: renewed_good
         name: that the new certificates are valid

@@ -234,7 +234,13 @@ plays:
       - id: root_kubeconfig
         action: copy-file
         when: steps.course.sign && "masters" in host.groups
-        with: {src: /etc/kubernetes/admin.conf, dest: .kube/config, users: [root], merge: kubeconfig, optional: true, create: false}
+        with:
+          src: /etc/kubernetes/admin.conf
+          dest: .kube/config
+          users: ${concat(["root"], steps?.expiry?.admins ?? [])}
+          merge: kubeconfig
+          optional: true
+          create: false
 
       - id: user_kubeconfigs
         action: copy-file

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -25,7 +26,8 @@ import (
 type CheckExpiry struct {
 	Before   schema.Duration `yaml:"before" default:"30d" doc:"a certificate that expires within this time is due"`
 	CABefore schema.Duration `yaml:"ca_before" default:"365d" doc:"a CA that expires within this time is due; renewing certificates does not help then"`
-	Homes    []string        `yaml:"homes" default:"[/root, '/home/*']" doc:"home directories to search for copies of admin.conf with an older certificate"`
+	Homes    []string        `yaml:"homes" default:"[/root, '/home/*']" doc:"home directories to search for copies of admin.conf, besides those of users and of the administrators; if empty, none is searched"`
+	Users    []string        `yaml:"users" examples:"[[ops]]" doc:"users whose copies of admin.conf a renewal updates, as in kubeconfig_users"`
 	Final    bool            `yaml:"final" doc:"report all certificate problems as findings, because no renewal follows"`
 	Missing  string          `yaml:"missing" default:"generate" enum:"fail|skip|generate" doc:"as for renew-certs; with skip, a missing file is fine unless a component reads it"`
 	Keys     bool            `yaml:"keys" doc:"compare each certificate, and sa.pub, with its private key; implied by final"`
@@ -38,6 +40,7 @@ type CheckExpiry struct {
 	unattended bool
 	excluded   int
 	restraint  func(Need) advice.Advice
+	sudoUsers  []string
 
 	host string // Check sets it to the name in the inventory.
 }
@@ -50,7 +53,7 @@ func (c Controller) CheckExpirySpec() engine.Spec {
 	return engine.Spec{
 		Conclude: c.conclude,
 		New: func(engine.Workspace) engine.Action {
-			return &CheckExpiry{now: c.Now, unattended: c.Unattended, excluded: c.Excluded, restraint: c.Restraint}
+			return &CheckExpiry{now: c.Now, unattended: c.Unattended, excluded: c.Excluded, restraint: c.Restraint, sudoUsers: c.SudoUsers}
 		},
 		Outputs:   Expiry{},
 		Logged:    true,
@@ -149,16 +152,10 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 
 	wrongSettings := kube.WrongSettings(layout, found)
 	out.WrongInAdminConf = wrongInAdminConf(wrongSettings)
-	out.staleCopies = olderCopies(host.homeConfigs, found, now)
-	var copyWarnings []string
-	for _, c := range out.staleCopies {
-		out.StaleCopies = append(out.StaleCopies, c.path)
-		copyWarnings = append(copyWarnings, c.warnings...)
-	}
-	out.StaleCopies = slices.Compact(out.StaleCopies)
-	copyWarnings = append(copyWarnings, warnOfDroppedCAs(host.homeConfigs, kube.Find(found, "ca"))...)
-	if host.homeConfigsErr != nil {
-		copyWarnings = append(copyWarnings, host.homeConfigsErr.Error())
+	copyFindings, copyWarnings := a.judgeCopies(ctx, p, host, found, &out)
+	copyWarnings = append(copyWarnings, warnOfDroppedCAs(host.kubeconfigsInHomes(), kube.Find(found, "ca"))...)
+	if err := cmp.Or(host.homeConfigsErr, host.userConfigsErr); err != nil { // A home that hangs often causes both.
+		copyWarnings = append(copyWarnings, err.Error())
 	}
 	copyWarnings = append(copyWarnings, missingHomes(ctx, p, a.Homes)...)
 	var memoryWarnings []string
@@ -185,6 +182,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 			examine.SharedFilesInTheWay(layout, found),
 			a.emptyCopyOfRoot(layout, host.homeConfigs, found),
 			a.certificateFindings(layout, found, now),
+			copyFindings,
 		),
 	}, nil
 }
@@ -202,6 +200,8 @@ type reading struct {
 	publicKeysErr  error
 	homeConfigs    []engine.File
 	homeConfigsErr error
+	userConfigs    []userConfig
+	userConfigsErr error
 }
 
 // read reads a node. Requests that do not depend on each other are made at the same time, because the host may be far away.
@@ -210,6 +210,7 @@ func (a *CheckExpiry) read(ctx context.Context, p engine.Probe) (*reading, error
 	err := node.Parallel(
 		func() error { return a.readCertificates(ctx, p, host) },
 		func() error { host.homeConfigs, host.homeConfigsErr = homeConfigs(ctx, p, a.Homes); return nil },
+		func() error { host.userConfigs, host.userConfigsErr = a.readUserConfigs(ctx, p); return nil },
 	)
 	return host, err
 }

@@ -37,6 +37,8 @@ type Expiry struct {
 	NextDue      string        `expr:"next_due" doc:"when the first certificate in use is due, RFC 3339, UTC; empty if there is none" json:"next_due,omitempty"`
 	DueWithin    string        `expr:"due_within" doc:"the value of the before argument" json:"due_within,omitempty"`
 	StaleCopies  []string      `expr:"stale_copies" examples:"[[/home/ops/.kube/config]]" doc:"files in home directories with an older certificate or CA than admin.conf" json:"stale_copies"`
+	DueCopies    []DueCopy     `expr:"due_copies" doc:"the copies of admin.conf that have a finding" json:"due_copies,omitempty"`
+	Admins       []string      `expr:"admins" examples:"[[ops]]" doc:"the SSH user, the user of sudo and whoever has installed a timer with sudo, if they have a copy of admin.conf, may become root, and are not in users" json:"admins,omitempty"`
 	CAs          string        `expr:"cas" doc:"fingerprint of the CA certificates: identical on all control-plane nodes; empty on a worker" json:"cas"`
 	Dir          string        `expr:"certificates_dir" doc:"the certificates directory in use, with symbolic links resolved" json:"certificates_dir"`
 	Node         string        `expr:"node" doc:"the node name" json:"node"`
@@ -49,8 +51,6 @@ type Expiry struct {
 
 	// WrongInAdminConf is the text of the finding about a setting that keeps a check from asking the API, or "".
 	WrongInAdminConf string `json:"-"`
-
-	staleCopies []staleCopy // These are the files of StaleCopies with their warnings. Logs do not have them.
 }
 
 // Certificate is one certificate of a host.

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/lookup"
@@ -28,7 +27,9 @@ import (
 	"certbook/schema/display"
 )
 
-// This file finds copies of admin.conf in home directories that are older than the original.
+// This file reads the kubeconfigs in home directories.
+
+const kubeconfigOfRoot = "/root/" + catalog.KubeconfigOfUser
 
 // homeConfigs reads the kubeconfigs in home directories, each with the rights of the directory's owner.
 func homeConfigs(ctx context.Context, p engine.Probe, homes []string) ([]engine.File, error) {
@@ -100,85 +101,26 @@ func findHomeConfigs(ctx context.Context, p engine.Probe, homes []string) (map[s
 // a user has put there.
 func kubeDirIn(home string) string { return path.Join(home, ".kube") + "/" }
 
-// staleCopy is a file with an older certificate or CA than admin.conf.
-type staleCopy struct {
-	path     string
-	warnings []string
-}
-
-// WarningsAboutCopy returns the warnings that the step has given about a file in StaleCopies. Stored outputs have none.
-func (e Expiry) WarningsAboutCopy(file string) []string {
-	for _, c := range e.staleCopies {
-		if c.path == file {
-			return c.warnings
+// kubeconfigsInHomes returns each kubeconfig that was read in a home directory once.
+func (r *reading) kubeconfigsInHomes() []engine.File {
+	files := slices.Clone(r.homeConfigs)
+	for _, config := range r.userConfigs {
+		if !slices.ContainsFunc(files, func(f engine.File) bool { return f.Data != nil && realPath(f) == realPath(config.file) }) {
+			files = append(files, config.file)
 		}
 	}
-	return nil
-}
-
-// dropWarningsAboutPlannedCopies removes from the steps of a plan the advice to update a copy that the plan updates.
-func dropWarningsAboutPlannedCopies(steps []*engine.StepReport) {
-	var planned []engine.Change
-	for _, step := range slices.Backward(steps) {
-		expiry, _ := step.Outputs.(Expiry) // No other step warns of copies.
-		for _, change := range planned {
-			isSettled := func(warning string) bool { return slices.Contains(expiry.WarningsAboutCopy(change.Path), warning) }
-			step.Warnings = slices.DeleteFunc(slices.Clone(step.Warnings), isSettled)
-		}
-		if step.Status == engine.StatusPlanned {
-			planned = append(planned, step.Changes...)
-		}
-	}
-}
-
-// olderCopies finds copies of admin.conf with an older certificate or CA.
-func olderCopies(files []engine.File, found []kube.Found, now time.Time) (copies []staleCopy) {
-	admin := kube.Find(found, catalog.AdminConf)
-	if admin.Leaf() == nil {
-		return nil
-	}
-	ca := kube.Find(found, admin.CA)
-	for _, file := range files {
-		config, err := kubeconfig.ParseKubeconfig(file.Data)
-		if err != nil {
-			continue
-		}
-		var warnings []string
-		for _, leaf := range config.Older(admin.Leaf(), ca.Chain) {
-			warnings = append(warnings, fmt.Sprintf(
-				"%s has an older certificate for %s than admin.conf, and it %s: copy admin.conf again, or add the user to kubeconfig_users",
-				file.Path, short(leaf.Subject.CommonName), expiresOn(leaf, now)))
-		}
-		if old := olderCA(config, admin.Leaf(), ca.Leaf()); old != nil && warnings == nil {
-			warnings = append(warnings, fmt.Sprintf(
-				"%s has an older copy of the CA than this master, and it %s: copy admin.conf again, or add the user to kubeconfig_users",
-				file.Path, expiresOn(old, now)))
-		}
-		if warnings != nil {
-			copies = append(copies, staleCopy{file.Path, warnings})
-		}
-	}
-	return copies
+	return files
 }
 
 // emptyCopyOfRoot reports a kubeconfig of root that has no content, unless a renewal follows, which fills it. A common
 // guide leaves it so, because it copies admin.conf after a failed command has emptied that.
 func (a *CheckExpiry) emptyCopyOfRoot(layout kube.Layout, copies []engine.File, found []kube.Found) []engine.Finding {
-	file := path.Join("/root", catalog.KubeconfigOfUser)
-	isEmpty := slices.ContainsFunc(copies, func(f engine.File) bool { return f.Path == file && examine.IsBlank(f) })
+	isEmpty := slices.ContainsFunc(copies, func(f engine.File) bool { return f.Path == kubeconfigOfRoot && examine.IsBlank(f) })
 	if !isEmpty || !a.Final || layout.Worker || kube.Find(found, catalog.AdminConf).Leaf() == nil {
 		return nil
 	}
-	what := display.Message("%s is empty, so root's kubectl knows no cluster", file)
+	what := display.Message("%s is empty, so root's kubectl knows no cluster", kubeconfigOfRoot)
 	return []engine.Finding{engine.Finding{Code: codes.CertificateUnreadable, What: what}.With(advice.Run(advice.Renew))}
-}
-
-func expiresOn(c *x509.Certificate, now time.Time) string {
-	date := c.NotAfter.UTC().Format(time.DateOnly)
-	if c.NotAfter.Before(now) {
-		return "expired on " + date
-	}
-	return "expires on " + date
 }
 
 // olderCA returns the certificate from before an extension of the CA, if a kubeconfig of the administrator has

@@ -43,14 +43,14 @@ func TestCheckExpiryCopies(t *testing.T) {
 	res, err := a.Check(t.Context(), f)
 	require.NoError(t, err)
 	require.Equal(t, []string{"/root/.kube/config", "/home/expired/.kube/config"}, res.Outputs.(Expiry).StaleCopies)
-	require.Len(t, res.Warnings, 2)
-	require.Equal(t, "/root/.kube/config has an older certificate for kubernetes-admin than admin.conf, and it expires on "+
-		now.Add(9*nodetest.Day).UTC().Format(time.DateOnly)+": copy admin.conf again, or add the user to kubeconfig_users", res.Warnings[0])
+	require.Empty(t, res.Warnings)
+	require.Len(t, res.Findings, 1, "the renewal that follows updates root's")
+	require.Equal(t, "/home/expired/.kube/config has a copy of admin.conf that expired on "+now.Add(-time.Hour).UTC().Format(time.DateOnly), res.Findings[0].What)
 
 	a.Homes = nil
 	res, err = a.Check(t.Context(), f)
 	require.NoError(t, err)
-	require.Empty(t, res.Warnings)
+	require.Empty(t, res.Findings)
 
 	a.Homes = []string{"/root"}
 	res, err = a.Check(t.Context(), hungHomes{f})
@@ -109,28 +109,59 @@ func TestCopyWithTheCAFromBeforeAnExtension(t *testing.T) {
 	found := []kube.Found{{Cert: adminConf, Chain: []*x509.Certificate{admin.Cert}}, {Cert: clusterCA, Chain: []*x509.Certificate{m.ca.Cert}}}
 	for name, c := range map[string]struct {
 		ca, client nodetest.Pair
-		warning    string
+		endsWithCA bool
 	}{
-		"the present CA":              {ca: m.ca, client: admin},
-		"the CA of another cluster":   {ca: foreignCA, client: admin},
-		"the old CA of another user":  {ca: oldCA, client: m.issue("jane", 300)},
-		"the old CA":                  {ca: oldCA, client: admin, warning: "has an older copy of the CA than this master, and it expired on 2026-01-01"},
-		"one warning if both are old": {ca: oldCA, client: olderAdmin, warning: "has an older certificate for kubernetes-admin"},
+		"the present CA":             {ca: m.ca, client: admin},
+		"the CA of another cluster":  {ca: foreignCA, client: admin},
+		"the old CA of another user": {ca: oldCA, client: m.issue("jane", 300)},
+		"the old CA":                 {ca: oldCA, client: admin, endsWithCA: true},
+		"both are old":               {ca: oldCA, client: olderAdmin, endsWithCA: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			files := []engine.File{
-				{Path: "/damaged", Data: []byte("{")},
-				{Path: "/copy", Data: []byte(nodetest.Kubeconfig(t, c.ca, c.client, "k", "u"))},
+			copied, _ := copyIn(engine.File{Path: "/copy", Data: []byte(nodetest.Kubeconfig(t, c.ca, c.client, "k", "u"))}, found)
+			require.Equal(t, c.endsWithCA, copied.isOlder)
+			if c.endsWithCA {
+				require.Equal(t, "/copy has an older copy of the CA, which expired on 2026-01-01", copied.describe("/copy", m.now))
 			}
-			copies := olderCopies(files, found, m.now)
-			if c.warning == "" {
-				require.Empty(t, copies)
-				return
-			}
-			require.Len(t, copies, 1)
-			warnings := Expiry{staleCopies: copies}.WarningsAboutCopy("/copy")
-			require.Len(t, warnings, 1)
-			require.Contains(t, warnings[0], c.warning)
 		})
+	}
+}
+
+func TestWhichCopiesAreReported(t *testing.T) {
+	now := time.Now()
+	knowsUsers := CheckExpiry{Before: schema.Duration(30 * day), Users: []string{}, Final: true}
+	beforeRenewal, withoutUsers := knowsUsers, knowsUsers
+	beforeRenewal.Final, withoutUsers.Users = false, nil
+	for name, c := range map[string]struct {
+		step                           CheckExpiry
+		daysLeft                       time.Duration
+		isOlder, isUpdated, isReported bool
+	}{
+		"not due":                               {step: knowsUsers, daysLeft: 31, isOlder: true},
+		"due":                                   {step: knowsUsers, daysLeft: 29, isOlder: true, isReported: true},
+		"due with admin.conf":                   {step: knowsUsers, daysLeft: 29, isReported: true},
+		"expired":                               {step: knowsUsers, daysLeft: -29, isOlder: true, isReported: true},
+		"abandoned":                             {step: knowsUsers, daysLeft: -31, isOlder: true},
+		"perhaps of a listed user":              {step: withoutUsers, daysLeft: 29},
+		"left behind, whoever is listed":        {step: withoutUsers, daysLeft: 29, isOlder: true, isReported: true},
+		"of an administrator":                   {step: knowsUsers, daysLeft: 29, isOlder: true, isUpdated: true, isReported: true},
+		"of an administrator, with admin.conf":  {step: knowsUsers, daysLeft: 29, isUpdated: true},
+		"of an administrator, before a renewal": {step: beforeRenewal, daysLeft: 29, isOlder: true, isUpdated: true},
+	} {
+		copied := homeCopy{end: now.Add(c.daysLeft * day), isOlder: c.isOlder}
+		require.Equal(t, c.isReported, c.step.reportsCopy(copied, c.isUpdated, now), name)
+	}
+}
+
+func TestACopyThatOutlastsAdminConfIsNotReplaced(t *testing.T) {
+	m := newMaster(t)
+	found := []kube.Found{
+		{Cert: adminConf, Chain: []*x509.Certificate{m.issue("kubernetes-admin", 300).Cert}},
+		{Cert: clusterCA, Chain: []*x509.Certificate{m.ca.Cert}},
+	}
+	for days, outlasts := range map[int]bool{10: false, 301: false, 3000: true} {
+		copied, isCopy := copyIn(engine.File{Data: []byte(nodetest.Kubeconfig(t, m.ca, m.issue("kubernetes-admin", days), "k", "u"))}, found)
+		require.True(t, isCopy)
+		require.Equal(t, outlasts, copied.outlastsOriginal, days)
 	}
 }

@@ -20,6 +20,9 @@ type Controller struct {
 	Unattended bool             // A timer has started the run.
 	Excluded   int              // how many masters of the inventory --limit leaves out
 
+	// SudoUsers have started this process through sudo, or have installed a timer on this machine that way.
+	SudoUsers []string
+
 	// BeyondLimit waits for a check of those masters, with which the others are compared. It may be nil, or return nil.
 	BeyondLimit func() *engine.Report
 
@@ -49,11 +52,11 @@ func (c Controller) conclude(rep *engine.Report) {
 		host.Findings = steps.correctFindings(host.Findings, verdict, caIsPublished)
 		host.Findings = c.withRestraintOnRestarts(name, host, steps.proofs)
 		warnOfAggregatedAPIs(rep.Steps[name])
-		dropWarningsAboutPlannedCopies(rep.Steps[name])
 		noteRenewalsByCommands(rep.Steps[name])
 		dropSettledWarnings(rep.Steps[name])
 
-		isExplained := len(engine.Problems(host.Findings)) > 0 || steps.changed || host.Err != nil
+		possibleCauses := slices.DeleteFunc(engine.Problems(host.Findings), isAboutCopy)
+		isExplained := len(possibleCauses) > 0 || steps.changed || host.Err != nil
 		if unproven := Unproven(steps.proofs.Uses); len(unproven) > 0 && !isExplained {
 			host.Findings = append(host.Findings, engine.Finding{
 				Code:    codes.ProcessDown,
@@ -228,6 +231,7 @@ func (s hostSteps) correctFindings(ofSteps []engine.Finding, verdict trust.Verdi
 		findings = slices.DeleteFunc(findings, func(f engine.Finding) bool { return f.Advice == trust.PublishCA() })
 	}
 	s.preferRenewal(findings)
+	s.adviseOnLeftCopies(findings)
 	s.preferOtherSigner(findings, verdict)
 	return codes.MarkWarnings(findings)
 }
@@ -237,13 +241,15 @@ func (s hostSteps) isTakenCareOf(f engine.Finding) bool {
 	switch fix := f.Advised(); {
 	case f.Component != "":
 		return slices.Contains(s.plannedSubjects, f.Component)
+	case isAboutCopy(f) && slices.Contains(s.plannedSubjects, f.Subject):
+		return true
 	case fix.Runs(advice.SystemdEtcd):
 		return s.plansEtcd
 	case fix.Runs(advice.Extend):
 		return slices.ContainsFunc(s.expiry.Trust.Authorities, func(a trust.Authority) bool { return a.Pending })
 	}
 	renewalFollows := s.canChange && !s.canRenew // After a playbook such as external-etcd, scripts run renew.
-	return renewalFollows && f.Renewal && f.OnlyDue
+	return renewalFollows && (f.Renewal || isAboutUpdatedCopy(f)) && f.OnlyDue
 }
 
 // certificateCodes are the codes of the findings about a certificate that needs a successor.

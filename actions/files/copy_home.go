@@ -43,10 +43,7 @@ func (a *CopyFile) each(ctx context.Context, p engine.Probe, do func(context.Con
 				return nil, err
 			}
 			f = failedCopy(user, err)
-			onlyUpdatesCopies := user != "" && !a.Create
-			if onlyUpdatesCopies && errors.As(err, new(unrelatedKubeconfig)) {
-				f.Code = codes.KubeconfigUnrelated
-			}
+			f.Code = a.warningCode(user, err)
 			if a.failures == nil {
 				a.failures = map[string]engine.Finding{}
 			}
@@ -55,6 +52,19 @@ func (a *CopyFile) each(ctx context.Context, p engine.Probe, do func(context.Con
 		found = append(found, f)
 	}
 	return codes.MarkWarnings(found), nil
+}
+
+// warningCode returns the code of a copy that was not made, if that is only a warning. Otherwise it returns "".
+func (a *CopyFile) warningCode(user string, err error) string {
+	switch onlyUpdatesCopies := user != "" && !a.Create && a.Merge == "kubeconfig"; {
+	case !onlyUpdatesCopies:
+		return ""
+	case errors.As(err, new(unrelatedKubeconfig)):
+		return codes.KubeconfigUnrelated
+	case user != "root" && a.From == "host": // It may work for months, and check-expiry reports it once it is due.
+		return codes.KubeconfigNotUpdated
+	}
+	return ""
 }
 
 // unrelatedKubeconfig is the error for a kubeconfig that is not a copy of the source. Its owner may log in with OIDC, or

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os/user"
 	"regexp"
 	"slices"
 	"strings"
@@ -200,4 +201,19 @@ func (h *Host) Login() string {
 		return h.user + " with doas"
 	}
 	return h.user + " with sudo"
+}
+
+// Sudoer returns the user who has logged in or runs this process, if commands run through sudo or doas. Otherwise
+// it returns "".
+func (h *Host) Sudoer() string {
+	if h.sudo == nil {
+		return ""
+	}
+	if h.user != "" {
+		return h.user
+	}
+	if own, err := user.Current(); err == nil {
+		return own.Username
+	}
+	return ""
 }

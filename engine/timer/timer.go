@@ -38,6 +38,9 @@ type Timer struct {
 	Dir      string   // where the units are; normally Dir
 	Env      []string // variables of the service, as NAME=VALUE; normally Environment()
 
+	// Installer is the user who installs the timer through sudo, or "". Renewals update that user's copy of admin.conf.
+	Installer string
+
 	// Run runs systemd's programs; normally Run.
 	Run func(ctx context.Context, argv ...string) error
 }

@@ -66,7 +66,7 @@ func (t Timer) timerUnit() string {
 	return mark + `
 [Unit]
 Description=` + description + `, regularly
-
+` + t.installerLine() + `
 [Timer]
 OnCalendar=` + strings.ReplaceAll(t.Calendar, "%", "%%") + `
 RandomizedDelaySec=` + t.Delay + `

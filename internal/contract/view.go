@@ -20,6 +20,10 @@ type View[Probe, Action, Change any] interface {
 	// Entry returns the name and the groups that the inventory has for the probe's host.
 	Entry() (name string, groups []string)
 
+	// SudoUser returns the user who has logged in on the step's host, if its commands run through sudo or doas. Otherwise
+	// it returns "".
+	SudoUser() string
+
 	// Variable returns the value that a variable has for the probe's host. It is nil if the playbook does not read it.
 	Variable(name string) any
 
@@ -116,6 +120,9 @@ func (Outside[_, _, _]) IsRepair() bool { return false }
 
 // Entry implements [View].
 func (Outside[_, _, _]) Entry() (string, []string) { return "", nil }
+
+// SudoUser implements [View].
+func (Outside[_, _, _]) SudoUser() string { return "" }
 
 // Variable implements [View].
 func (Outside[_, _, _]) Variable(string) any { return nil }

@@ -72,7 +72,8 @@ func TestTimers(t *testing.T) {
 	before := serials(t)
 	for _, n := range lab.Nodes {
 		installCertbook(t, n)
-		shell(t, n, "rm -rf /var/lib/certbook/runs; certbook install-timer --delay 1s --metrics /var/lib/certbook/certbook.prom")
+		shell(t, n, "install -d -o ops /home/ops/.kube; install -o ops -m 600 /etc/kubernetes/admin.conf /home/ops/.kube/config")
+		shell(t, n, "rm -rf /var/lib/certbook/runs; runuser -u ops -- sudo certbook install-timer --delay 1s --metrics /var/lib/certbook/certbook.prom")
 		t.Log(shell(t, n, "systemctl list-timers certbook.timer; systemd-analyze verify certbook.service certbook.timer"))
 	}
 	for _, n := range lab.Nodes {
@@ -92,6 +93,7 @@ func TestTimers(t *testing.T) {
 		within(t, 20*time.Minute, func() error { return ended(n, 1) })
 		t.Log(shell(t, n, "journalctl -u certbook.service --no-pager"))
 		require.Contains(t, shell(t, n, "systemctl show -p Result certbook.service"), "Result=success")
+		shell(t, n, "cmp /etc/kubernetes/admin.conf /home/ops/.kube/config") // The timer's restrictions must let it ask sudo.
 	}
 	requireServed(t, before)
 	requireWorks(t)

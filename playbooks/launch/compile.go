@@ -10,6 +10,8 @@ import (
 	"certbook/actions"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/engine/system"
+	"certbook/engine/timer"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -85,6 +87,7 @@ func (j *Job) actionContext(m mode) actions.Context {
 		Excluded:    len(j.docs.ExcludedMasters()),
 		BeyondLimit: m.beyondLimit,
 		Restraint:   j.restraintOn,
+		SudoUsers:   append(timer.Installers(timer.Dir), system.SudoUser()),
 
 		KeepsIssuers:    j.isUnattended(m) || j.earlier.wasUnattended,
 		CallerDiagnoses: m.dryRun, // A run publishes its findings before it has ended.

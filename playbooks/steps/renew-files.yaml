@@ -45,7 +45,9 @@ steps:
       config: ${vars.config}
       signer: ${vars.signer}
 
-  # Step 5 of a renewal: give root's kubectl the new admin certificate.
+  # Step 5 of a renewal: give the new admin certificate to the kubectl of root and of
+  # the administrators: the SSH user, the user of sudo and whoever has installed the
+  # timer, as long as they may become root here.
   # These copies are a convenience, so a problem in a home directory is reported,
   # and does not fail the run.
   - id: root_kubeconfig
@@ -53,7 +55,7 @@ steps:
     with:
       src: /etc/kubernetes/admin.conf
       dest: .kube/config
-      users: [root]
+      users: ${concat(["root"], steps?.expiry?.admins ?? [])}
       merge: kubeconfig
       optional: true
       create: false

@@ -22,7 +22,7 @@ vars:
     default: certbook-requests
     about: Directory on the controller for CSRs to an external CA. It holds no secrets.
 
-  # root's ~/.kube/config is updated if it exists.
+  # The copies of root and of the administrators are updated anyway, if they exist.
   kubeconfig_users: {default: [], about: Users on each control-plane node whose ~/.kube/config gets the renewed admin certificate.}
 
   # The kubelet normally renews this certificate long before. If less than this is

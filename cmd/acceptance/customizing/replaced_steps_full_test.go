@@ -66,12 +66,12 @@ func TestSummaryOmitsWhatALaterStepHasFixed(t *testing.T) {
   {id: rest, action: renew-certs},
   {id: kubelet, action: renew-kubelet-server}]}]}`, 0o600)
 	s.Exits(t, -1, "certbook-cut", "kill", "step-started m1/kubelet", "run", s.Site, "--yes", "-i", s.Inventory, "--limit", "m1")
-	s.Exits(t, 0, "certbook", "resume", "--yes")
+	s.Exits(t, 3, "certbook", "resume", "--yes") // The copy of ops is left.
 	logs := s.Runs().Logs()
 	s.Exits(t, 0, "certbook", "rollback", "--yes", logs[len(logs)-1])
 
-	s.Exits(t, 0, "certbook", "run", s.Site, "--yes", "-i", s.Inventory, "--limit", "m1")
+	s.Exits(t, 3, "certbook", "run", s.Site, "--yes", "-i", s.Inventory, "--limit", "m1")
 	report := s.Exits(t, 0, "certbook", "report", "-o", "markdown")
-	require.Regexp(t, `/home/ops/.kube/config\W+has an older`, report)
-	require.NotRegexp(t, `/root/.kube/config\W+has an older`, report)
+	require.Regexp(t, `/home/ops/.kube/config\W+has a copy of admin.conf`, report)
+	require.NotRegexp(t, `/root/.kube/config\W+has a copy of admin.conf`, report)
 }

@@ -105,10 +105,12 @@ func TestTrapCopiesInHomes(t *testing.T) {
 		clitest.CopyFile(t, tree.Path("/etc/kubernetes/admin.conf"), tree.Path(home+"/.kube/config"))
 	}
 	code, stdout, stderr := m.Run(t, "run", "renew")
-	require.Equal(t, 0, code, stderr)
-	const older = "/.kube/config has an older certificate for kubernetes-admin than admin.conf"
+	require.Equal(t, 3, code, stderr)
+	const older = "/.kube/config has a copy of admin.conf that expires on"
 	require.Contains(t, stdout+stderr, "/home/jane"+older)
 	require.NotContains(t, stdout+stderr, "/root"+older)
-	_, stdout, _ = m.Run(t, "check")
-	require.Contains(t, stdout, "localhost: warning: /home/jane/.kube/config has an older certificate for kubernetes-admin than admin.conf")
+	code, stdout, _ = m.Run(t, "check")
+	require.Equal(t, 3, code)
+	require.Contains(t, stdout, "localhost: /home/jane"+older)
+	require.Contains(t, stdout, "kubeconfig_users")
 }

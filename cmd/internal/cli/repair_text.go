@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"certbook/actions/access"
-	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
@@ -102,11 +101,7 @@ func (p *repairPrinter) afterStep(ctx context.Context, step advice.Step, rep res
 		return nil
 	}
 	shown := withoutFindings(rep.Report)
-	own := ""
-	if p.settings.Inventory == "" { // This machine is the master.
-		own, _ = p.OutdatedKubeconfig(rep.Result)
-	}
-	shown.Steps = withoutWarningsAbout(own, shown.Steps)
+	shown.Steps = withoutWarningsAboutNewFiles(shown.Steps)
 	report.Result(p.prompts.std.out, shown, p.style())
 	p.next = rep.Next
 	return p.copyCheckpoint(ctx, rep)
@@ -130,15 +125,14 @@ func withoutFindings(rep *engine.Report) *engine.Report {
 	return &shown
 }
 
-// withoutWarningsAbout returns a copy of the steps of a run that has no warning about the user's own kubeconfig. The
-// repair updates that file next, and if it does not, its last check warns again. The copy also lacks the warnings about
-// the new files, which the repair has printed before it wrote them.
-func withoutWarningsAbout(kubeconfig string, all map[string][]*engine.StepReport) map[string][]*engine.StepReport {
+// withoutWarningsAboutNewFiles returns a copy of the steps of a run that lacks the warnings which the repair has printed
+// before it wrote those files.
+func withoutWarningsAboutNewFiles(all map[string][]*engine.StepReport) map[string][]*engine.StepReport {
 	shown := map[string][]*engine.StepReport{}
 	for host, steps := range all {
 		for _, step := range steps {
-			expiry, _ := step.Outputs.(certs.Expiry) // No other step warns of that file.
-			unwanted, without := expiry.WarningsAboutCopy(kubeconfig), *step
+			var unwanted []string
+			without := *step
 			for _, change := range step.Changes {
 				unwanted = slices.Concat(unwanted, change.Warnings)
 			}

@@ -14,6 +14,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/engine/system"
 	"certbook/engine/timer"
 	"certbook/internal/command"
 	"certbook/playbooks/launch"
@@ -25,7 +26,7 @@ import (
 )
 
 func installTimerCommand(std streams) *cobra.Command {
-	return timerInstaller(std, timer.Timer{Dir: timer.Dir, Run: timer.Run, Env: timer.Environment()})
+	return timerInstaller(std, timer.Timer{Dir: timer.Dir, Run: timer.Run, Env: timer.Environment(), Installer: system.SudoUser()})
 }
 
 // timerInstaller returns install-timer for the machine that unit describes.

@@ -16,6 +16,7 @@ const (
 	OldCertificateInUse    = "old-certificate-in-use"    // A process still uses a certificate that was replaced on disk.
 	RequestPending         = "request-pending"           // A kubelet's CSR is waiting for approval.
 	SecretCopy             = "secret-copy"               // A Secret has a copy of admin.conf or of another client certificate, which expires soon or has expired.
+	KubeconfigCopy         = "kubeconfig-copy"           // A copy of admin.conf in a home directory expires soon, or has expired within the last 30 days.
 	OwnKubeconfig          = "own-kubeconfig"            // Your own kubeconfig does not work, or is about to expire.
 )
 
@@ -85,5 +86,6 @@ const (
 	CertificatePrivileged = "certificate-privileged" // admin.conf or apiserver-kubelet-client.crt is in the system:masters group, which kubeadm no longer uses for them.
 	CertificateAbandoned  = "certificate-abandoned"  // A certificate expired more than 30 days ago, no component reads it, and other_certificates does not list it.
 	KubeconfigUnrelated   = "kubeconfig-unrelated"   // A renewal did not update root's kubeconfig, because it is not a copy of admin.conf. It may use OIDC, for example.
+	KubeconfigNotUpdated  = "kubeconfig-not-updated" // A renewal could not write an administrator's copy of admin.conf. Once that copy is due, it is a problem too.
 	WorkersNotChecked     = "workers-not-checked"    // A run replaced an expiring kubelet.crt on the control plane, and did not check the workers, where it is often just as old.
 )

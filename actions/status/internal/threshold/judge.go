@@ -122,6 +122,10 @@ func judgeFinding(f engine.Finding, h overview.HostCheck, horizon time.Time) (_ 
 			f = naming(f, names)
 		}
 		return f, len(names) > 0
+	case codes.KubeconfigCopy:
+		return f, slices.ContainsFunc(h.Expiry.DueCopies, func(c certs.DueCopy) bool {
+			return c.Path == f.Subject && c.NotAfter <= trust.Stamp(horizon)
+		})
 	case codes.MasterNotChecked:
 		isProblem := func(s trust.Served) bool { return s.Namesake || s.NotAfter <= trust.Stamp(horizon) }
 		return f, !slices.ContainsFunc(h.Cluster.Masters, func(m trust.Master) bool {
