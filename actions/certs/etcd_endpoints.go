@@ -12,7 +12,6 @@ import (
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/advice"
-	"certbook/schema/display"
 )
 
 // This file has what a master sees of an external etcd. etcd_findings.go judges that at the end of a run.
@@ -25,7 +24,7 @@ type externalEtcd struct {
 	Hosts        int           `expr:"hosts" doc:"how many other hosts of the inventory may be etcd members" json:"hosts,omitempty"`
 	Playbook     string        `expr:"playbook" doc:"the built-in playbook that fits the files of this node: external-etcd or systemd-etcd" json:"playbook,omitempty"`
 
-	silent []trust.Untried // It has a note for each endpoint that does not answer. The outputs have those with the other notes.
+	Silent map[string]string `expr:"silent" examples:"[{'192.0.2.21:2379': connection refused}]" doc:"why the other endpoints have shown none, by address" json:"silent,omitempty"`
 }
 
 // lookAtEtcd shakes hands with the endpoints of an external etcd.
@@ -44,13 +43,11 @@ func lookAtEtcd(ctx context.Context, p engine.Probe, layout kube.Layout, now tim
 	})
 
 	ca, _ := layout.Chain(layout.Etcd.CAFile) // check-expiry reports a CA that cannot be read.
+	etcd.Silent = map[string]string{}
 	for _, answer := range endpoints.Ask(ctx, p, etcd.Endpoints) {
 		address := trust.Clip(answer.Address)
 		if answer.Err != nil {
-			etcd.silent = append(etcd.silent, trust.Untried{
-				What: display.Message("etcd at %s", address),
-				Why:  display.Message("etcd at %s has shown no certificate: %s", address, trust.Clip(answer.Err.Error())),
-			})
+			etcd.Silent[address] = trust.Clip(answer.Err.Error())
 			continue
 		}
 		served := answer.Served

@@ -110,8 +110,11 @@ func ConcludeEtcd(rep *engine.Report) {
 				host.Findings = append(host.Findings, endpointFinding(c).With(members.adviceForEndpoint(etcd, c.Address)))
 			}
 		}
-		if steps.reachesNoEtcd() && members.read == 0 {
+		switch {
+		case steps.reachesNoEtcd() && members.read == 0:
 			host.Findings = append(host.Findings, etcd.silenceFinding().With(members.adviceForEndpoint(etcd, "")))
+		case len(etcd.Silent) > 0 && !hasChangedSinceProofs(rep, name):
+			host.Findings = append(host.Findings, etcd.silentEndpointFindings()...)
 		}
 	}
 }
@@ -145,7 +148,8 @@ func replaceEndpoints(steps []*engine.StepReport, etcd externalEtcd) {
 // isSubjectOf reports whether a finding is about these endpoints.
 func (etcd externalEtcd) isSubjectOf(f engine.Finding) bool {
 	isSubject := func(c Certificate) bool { return c.Name == f.Subject }
-	return f.Code == codes.EtcdAlone && len(etcd.Endpoints) > 0 || slices.ContainsFunc(etcd.Certificates, isSubject)
+	isAboutSilence := f.Code == codes.EtcdAlone || f.Code == codes.EtcdSilent
+	return isAboutSilence && len(etcd.Endpoints) > 0 || slices.ContainsFunc(etcd.Certificates, isSubject)
 }
 
 // endpointFinding returns the finding, without its fix, for a certificate at an endpoint that is not fine.
@@ -170,6 +174,43 @@ func endpointFinding(c Certificate) engine.Finding {
 func (etcd externalEtcd) silenceFinding() engine.Finding {
 	what := display.Message("no etcd member answers at %s; etcd is down, or its certificates have expired", display.Names(etcd.Endpoints, 8))
 	return engine.Finding{Code: codes.EtcdAlone, What: what}
+}
+
+// silentEndpointFindings returns a finding for each endpoint that does not answer. A member that was restarted with
+// expired certificates is silent, and its cluster has one member less to spare.
+func (etcd externalEtcd) silentEndpointFindings() (findings []engine.Finding) {
+	for _, address := range slices.Sorted(maps.Keys(etcd.Silent)) {
+		findings = append(findings, engine.Finding{
+			Code:    codes.EtcdSilent,
+			Subject: address,
+			What:    display.Message("etcd at %s has shown no certificate: %s", address, etcd.Silent[address]),
+			Cure: display.Message("start etcd at %s, or look for expired certificates in its log; "+
+				"if that member no longer exists, remove it from --etcd-servers of each API server", address),
+		})
+	}
+	return findings
+}
+
+// hasChangedSinceProofs reports whether a run has changed a host that may run etcd, after a master has asked the
+// endpoints. That may have started a member.
+func hasChangedSinceProofs(rep *engine.Report, master string) bool {
+	var asked time.Time
+	for _, step := range rep.Steps[master] {
+		if _, isProof := step.Outputs.(Proofs); isProof && !step.Outdated {
+			asked = step.Started
+		}
+	}
+	isLaterChange := func(step *engine.StepReport) bool {
+		return step.Status == engine.StatusChanged && step.Started.After(asked)
+	}
+	for _, steps := range rep.Steps {
+		expiry := sumUpSteps(steps).expiry
+		mayRunEtcd := len(expiry.Certificates) == 0 || expiry.named(catalog.EtcdServer).Name != ""
+		if mayRunEtcd && slices.ContainsFunc(steps, isLaterChange) {
+			return true
+		}
+	}
+	return false
 }
 
 // adviceForEndpoint returns the fix for a member whose files were not read. address is "" if all members are meant.

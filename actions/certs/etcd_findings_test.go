@@ -62,3 +62,16 @@ func TestMemberTakesOverTheFindingOfItsEndpoint(t *testing.T) {
 		}
 	}
 }
+
+func TestSilentEndpointCountsUnlessAMemberWasChangedSince(t *testing.T) {
+	for certificate, findings := range map[string]int{"etcd-server": 0, "apiserver": 1} {
+		rep := &engine.Report{Hosts: map[string]*engine.HostReport{}, Steps: map[string][]*engine.StepReport{}}
+		const address = "192.0.2.21:2379"
+		addToReport(rep, "m1", nil, Proofs{Etcd: externalEtcd{Endpoints: []string{address}, Silent: map[string]string{address: "no answer"}}})
+		addToReport(rep, "other", nil, Expiry{Certificates: []Certificate{{Name: certificate}}})
+		rep.Steps["other"] = append(rep.Steps["other"], &engine.StepReport{Status: engine.StatusChanged, Started: time.Now()})
+		ConcludeEtcd(rep)
+		ConcludeEtcd(rep) // A check repeats it after it has added the hosts of etcd.
+		require.Len(t, rep.Hosts["m1"].Findings, findings, certificate)
+	}
+}

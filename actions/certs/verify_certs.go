@@ -204,7 +204,7 @@ func (a *VerifyCerts) lookFurther(ctx context.Context, p engine.Probe, layout ku
 		})
 	}
 	_ = node.Parallel(requests...) // Each of them reports its errors as findings.
-	proofs.Cluster.Untried = slices.Concat(proofs.Cluster.Untried, others.Untried, proofs.Etcd.silent)
+	proofs.Cluster.Untried = slices.Concat(proofs.Cluster.Untried, others.Untried)
 	proofs.Cluster.Warnings = others.Warnings
 	a.search, a.secretsErr = others.Search, others.Err
 	return slices.Concat(ofClusterInfo, ofKubelet, elsewhere, ofConnections, others.Findings)

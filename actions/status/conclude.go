@@ -14,7 +14,8 @@ import (
 
 // concluded returns a record as its readers see it. The hosts in asFound keep the threshold with which they were read.
 func (c Cluster) concluded(asFound ...string) Cluster {
-	c.Hosts, c.NextDue = slices.Clone(c.Hosts), time.Time{}
+	isExcluded := func(h overview.HostCheck) bool { return c.memory.Observations[h.Host].IsExcluded }
+	c.Hosts, c.NextDue = slices.DeleteFunc(slices.Clone(c.Hosts), isExcluded), time.Time{}
 	for i, h := range c.Hosts {
 		if !slices.Contains(asFound, h.Host) {
 			c.Hosts[i] = c.judge(h)
@@ -31,19 +32,6 @@ func (c Cluster) judge(h overview.HostCheck) overview.HostCheck {
 	seen := c.observationOf(h)
 	h.Findings = codes.MarkWarnings(h.Findings) // Releases up to 0.8.0 stored all findings as problems.
 	return threshold.Judge(withoutController(h), seen.Threshold.Before, seen.At)
-}
-
-// HasProblemOn reports whether a host had a problem when it was last read, or whether one of its certificates has
-// become due since.
-func (c Cluster) HasProblemOn(host string, now time.Time) bool {
-	found := c.host(host)
-	if found.Expiry == nil {
-		return false
-	}
-	found = c.judge(found)
-	due := nextDue(found)
-	isDue := !due.IsZero() && due.Before(now)
-	return isDue || overview.Overview{Hosts: []overview.HostCheck{found}}.Urgency() != certs.Fine
 }
 
 // withoutController leaves out the findings about the user's own kubeconfig, and about runs, which the logs know better.

@@ -54,6 +54,7 @@ func merge(known, seen Cluster, follows bool) Cluster {
 	c.memory.Sources, c.memory.files = sources, union(known.memory.files, seen.memory.files...)
 	c.memory.Log = known.memory.With(seen.memory.Log)
 	c.mergeHosts(known, seen)
+	c.mergeUnread(known, seen)
 	c.settle()
 	c.Replaced = union(known.Replaced, seen.Replaced...)
 	c.Replaced = c.replacedAt(c.Checked)
@@ -72,14 +73,15 @@ func (c *Cluster) mergeHosts(known, seen Cluster) {
 	for _, h := range seen.Hosts {
 		add(mergeHost(known, seen, h))
 	}
+	unread := seen.unreadHosts()
 	for _, h := range known.Hosts {
-		isWorkerThatIsDown := slices.ContainsFunc(seen.Hosts, func(m overview.HostCheck) bool { return m.UncheckedWorkers[h.Host] != "" })
-		if isWorkerThatIsDown { // It is only named, as in a check.
+		isUnread := slices.Contains(unread, h.Host)
+		if isUnread { // It is judged as in a check.
 			h.Error = ""
 		}
 		isMember := seen.visit.partial || slices.Contains(seen.visit.members, h.Host)
-		if c.host(h.Host).Host == "" && isMember && (h.Expiry != nil || !isWorkerThatIsDown) {
-			add(h, known.observationOf(h).old())
+		if c.host(h.Host).Host == "" && isMember && (h.Expiry != nil || !isUnread) {
+			add(h, known.observationOfUnseen(h, isUnread, slices.Contains(seen.visit.excluded, h.Host)))
 		}
 	}
 	for _, host := range seen.visit.unread {
@@ -101,6 +103,7 @@ func mergeHost(known, seen Cluster, h overview.HostCheck) (overview.HostCheck, o
 	if isOlder || isUnreadAndUnchanged {
 		old.Error, old.Unreachable = h.Error, h.Unreachable
 		old.Findings = withOlder(h.Findings, old.Findings) // Otherwise nobody would hear of the new ones.
+		before.IsExcluded = false
 		return old, before.old()
 	}
 

@@ -26,6 +26,9 @@ type observation struct {
 	IsOld     bool            `json:"old,omitempty"`        // A later run or check has not read the host.
 	Master    identity.Master `json:"master,omitzero"`
 	Threshold threshold.Site  `json:"threshold,omitzero"`
+
+	IsUnreadable bool `json:"unreadable,omitempty"` // The last check that has tried this worker or etcd host could not read it.
+	IsExcluded   bool `json:"excluded,omitempty"`   // A limit has left it out since. Its dates are kept, but no reader sees them.
 }
 
 func (o observation) old() observation {
@@ -38,6 +41,7 @@ type visit struct {
 	started   time.Time
 	origin    threshold.Origin
 	isRenewal bool
+	isCheck   bool
 	isByHand  bool // It is a run, and no timer has started it.
 	isSilent  bool // It is such a run, and has no channels.
 	hasCheck  bool // A check has followed the run, and the hosts are as that has found them.
@@ -56,6 +60,7 @@ type visit struct {
 	renewed  []string // It has renewed certificates on these.
 	outdated []string // It may have replaced certificates on these after it has last read them.
 	unread   []string // It has left out these masters, and has not read them.
+	excluded []string // The site does not want these workers and etcd hosts to be checked.
 }
 
 // Of returns what a run or a plan found. in says how it was started.
@@ -70,6 +75,7 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 	c.Postponed = report.HeldBack(rep)
 	c.visit = visit{started: rep.Run.Started, origin: originOfThreshold(in), partial: in.Limit != ""}
 	c.visit.isRenewal = in.Identity() == advice.Renew
+	c.visit.isCheck = in.Identity() == advice.CheckOnly
 	c.visit.roots = in.Roots
 	if rep.Err != nil {
 		c.Error, c.Waits = report.Failures(rep), rep.IsWaiting()

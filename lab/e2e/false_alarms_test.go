@@ -31,11 +31,14 @@ func TestNoFalseAlarms(t *testing.T) {
 				adminConf(t)
 				requireNoAlarm(t)
 			}
+			requireCheckPasses(t) // The rotation is no longer open.
 		})
 	}
 	t.Run("aged", func(t *testing.T) {
 		onCALab(t, cluster.Options{Life: true, Aged: true})
 		requireNoAlarm(t)
+		succeeds(t) // The serving certificates of its kubelets have expired, which is a true alarm.
+		requireCheckPasses(t)
 	})
 }
 

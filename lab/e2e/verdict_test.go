@@ -66,9 +66,13 @@ func TestSilentWorker(t *testing.T) {
 			return err
 		})
 	}
+	requireCheckPasses(t) // From now on, the status has the dates of the worker.
 	shell(t, w, "systemctl stop ssh")
+	firstCode, first, _, _ := call(t, "check", "-i", inventory, "--run-dir", t.TempDir())
 	code, said, stderr, _ := call(t, "check", "-i", inventory)
 	shell(t, w, "systemctl start ssh")
+	require.Equal(t, attention, firstCode, first)
+	require.Contains(t, first, "cannot check "+w.Host+", whose certificates have never been read")
 	require.Zero(t, code, said+stderr)
 	require.Equal(t, 1, strings.Count(said, "\n"), said)
 	require.Contains(t, said, "workers, not checked: "+w.Host)

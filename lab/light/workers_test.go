@@ -37,10 +37,12 @@ func TestCheckReadsWorkers(t *testing.T) {
 	}
 	signForWorker(old.NotAfter)
 	const certbook = "CERTBOOK_SANDBOX=/root/w1 certbook "
-	const check, timer = certbook + "check -i inventory.yaml", certbook + "run --unattended -i inventory.yaml"
-	summary := m.Must(t, check)
-	require.Contains(t, summary, "2 hosts: all ")
-	require.Contains(t, summary, "workers, not checked: w2")
+	const check, timer = certbook + "check -i inventory.yaml --limit '!w2'", certbook + "run --unattended -i inventory.yaml --limit '!w2'"
+	all := m.Run(t, certbook+"check -i inventory.yaml")
+	require.Equal(t, 3, all.Code, all.Stdout+all.Stderr)
+	require.Contains(t, all.Stdout, "workers, not checked: w2")
+	require.Contains(t, all.Stdout, "--limit '!w2'")
+	require.Contains(t, m.Must(t, check), "2 hosts: all ")
 	m.Must(t, timer)
 
 	signForWorker(time.Now().Add(2*time.Hour + 30*time.Minute))
@@ -52,5 +54,5 @@ func TestCheckReadsWorkers(t *testing.T) {
 		t.Log(out.Stdout + out.Stderr)
 	}
 	require.Contains(t, m.Run(t, check).Stdout, "the first expires in 2 hours")
-	m.Must(t, check+" --limit masters")
+	m.Must(t, certbook+"check -i inventory.yaml --limit masters")
 }

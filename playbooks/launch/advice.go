@@ -135,7 +135,9 @@ func (j *Job) Diagnose(check *Result) {
 	host, _ := firstChecked(check.Report)
 	isOfFleet := j.cluster.opt.AnyVariables                   // A fleet keeps a status of its own.
 	hasOverlaysOfFleet := len(j.cluster.opt.SiteOverlays) > 0 // A command for this cluster alone has to find them.
-	j.saveCheck(check, runs, host != "" && (!isOfFleet || hasOverlaysOfFleet))
+	// A later check needs the dates of the workers and etcd hosts that it cannot read.
+	hasOtherHosts := len(j.docs.SelectedWorkers())+len(j.docs.SelectedEtcdHosts()) > 0
+	j.saveCheck(check, runs, host != "" && (!isOfFleet || hasOverlaysOfFleet || hasOtherHosts))
 }
 
 // OutdatedKubeconfig returns the kubeconfig of this machine's user if it lacks what the masters have

@@ -26,6 +26,7 @@ func (j *Job) addWorkers(ctx context.Context, rep *engine.Report, m mode, stop <
 	master, _ := firstChecked(rep)
 	if unchecked := j.addHosts(certs.WithMasters(ctx, rep), rep, j.docs.SelectedWorkers(), workerProblem, m, stop); unchecked != nil {
 		rep.Hosts[master].UncheckedWorkers = unchecked
+		j.reportUnread(ctx, rep, stop)
 	}
 }
 
@@ -34,8 +35,20 @@ func (j *Job) addEtcdHosts(ctx context.Context, rep *engine.Report, m mode, ctl 
 	master, _ := firstChecked(rep)
 	if unchecked := j.addHosts(ctx, rep, j.documents(m).SelectedEtcdHosts(), etcdHostProblem, m, ctl.Stop); unchecked != nil {
 		rep.Hosts[master].UncheckedEtcdHosts = unchecked
+		j.reportUnread(ctx, rep, ctl.Stop)
 	}
 	certs.ConcludeEtcd(rep)
+}
+
+// reportUnread adds the findings for the hosts that could not be checked, unless their check was cut short.
+func (j *Job) reportUnread(ctx context.Context, rep *engine.Report, stop <-chan struct{}) {
+	select {
+	case <-stop:
+	case <-ctx.Done():
+	default:
+		master, dueWithin := firstChecked(rep)
+		j.adviser().ReportUnread(rep, master, dueWithin, j.docs.Inventory)
+	}
 }
 
 // addHosts checks those of some hosts that a report lacks, and adds them to it. It returns why each of the others could

@@ -146,7 +146,7 @@ func Findings(w io.Writer, o Overview) {
 const orSimilar = ", or similar"
 
 // remarks returns the warnings of all hosts, each once. With all it also has the reasons why
-// processes do not use the certificates on disk, why workers were not checked, and why connections were not tried.
+// processes do not use the certificates on disk, why hosts were not checked, and why connections were not tried.
 func (o Overview) remarks(all bool) []note {
 	checked, empty := o.checked()
 	return o.notes(func(h HostCheck) (list []engine.Finding) {
@@ -163,8 +163,10 @@ func (o Overview) remarks(all bool) []note {
 				list = append(list, engine.Finding{What: display.Message("the worker %s was not checked: %s", name, h.UncheckedWorkers[name])})
 			}
 		}
-		for _, name := range slices.Sorted(maps.Keys(h.UncheckedEtcdHosts)) { // Something of etcd is due, so the reason matters.
-			list = append(list, engine.Finding{What: display.Message("the etcd host %s was not checked: %s", name, h.UncheckedEtcdHosts[name])})
+		for _, name := range slices.Sorted(maps.Keys(h.UncheckedEtcdHosts)) {
+			if all {
+				list = append(list, engine.Finding{What: display.Message("the etcd host %s was not checked: %s", name, h.UncheckedEtcdHosts[name])})
+			}
 		}
 		for _, u := range h.Cluster.Untried {
 			if all {

@@ -58,7 +58,7 @@ type HostCheck struct {
 
 	UncheckedWorkers map[string]string `json:"unchecked_workers,omitempty" examples:"[{w1: connection refused}]" doc:"why workers of the inventory could not be checked, by name; on one control-plane node only"`
 
-	UncheckedEtcdHosts map[string]string `json:"unchecked_etcd_hosts,omitempty" examples:"[{e1: connection refused}]" doc:"the same for the hosts of the group etcd, if the check has tried them"`
+	UncheckedEtcdHosts map[string]string `json:"unchecked_etcd_hosts,omitempty" examples:"[{e1: connection refused}]" doc:"the same for the hosts of the group etcd"`
 
 	Unreachable bool       `json:"unreachable,omitempty" doc:"whether it is a control-plane node that could not be reached"`
 	Cluster     trust.View `json:"cluster,omitzero" doc:"the rest of the cluster, as seen from this node"`

@@ -213,12 +213,9 @@ func TestOneValidEndpointLetsTheAPIServerRestart(t *testing.T) {
 func TestHealthyEtcdCausesNoAlarm(t *testing.T) {
 	t.Parallel()
 	rotating := serveEtcd(t, 5*time.Hour, nodetest.Day)
-	s := newSplitSandbox(t, 300*nodetest.Day, serveEtcd(t, 200*nodetest.Day, oneYear), rotating, closedEtcd)
+	s := newSplitSandbox(t, 300*nodetest.Day, serveEtcd(t, 200*nodetest.Day, oneYear), rotating)
 	s.setGroups(onlyMasters + ", etcd: {hosts: [gone]}")
-	check := s.ends(0, "check")
-	require.Contains(t, check, "not tried: etcd at 127.0.0.1:1")
-	require.Contains(t, check, "etcd hosts, not checked: gone")
-	metrics := s.ends(0, "check", "-o", "prometheus")
+	metrics := s.ends(0, "check", "--limit", "!etcd", "-o", "prometheus")
 	require.Regexp(t, `x509_cert_not_after\{.*certificate="etcd-server \(`, metrics)
 	require.NotContains(t, metrics, strings.TrimPrefix(rotating, "https://"), "its end would set off the alert")
 
@@ -241,52 +238,45 @@ func TestTimerReportsDueMembersAndRenewsTheMaster(t *testing.T) {
 func TestStatusFollowsAMemberUntilItIsRenewed(t *testing.T) {
 	t.Parallel()
 	s := newSplitSandbox(t, 300*nodetest.Day)
-	status := func(want int) string {
-		t.Helper()
-		code, stdout, stderr := clitest.Certbook(t, "status", "--run-dir", s.Runs)
-		require.Equal(t, want, code, stdout+stderr)
-		return stdout
-	}
 	const problem = "m2: due to be renewed: etcd-peer"
 
 	s.leaveDays(5, "m2", "etcd/peer")
 	s.ends(3, "check")
 	s.ends(3, "run", "--unattended")
-	require.Contains(t, status(3), problem)
+	require.Contains(t, s.status(3), problem)
 	require.Contains(t, s.ends(3, "check"), problem)
 
 	// Neither a renewal of the masters, nor another threshold, nor a failed login makes the status forget it.
 	s.ends(0, "run", "--yes")
-	require.Contains(t, status(3), problem)
+	require.Contains(t, s.status(3), problem)
 	s.ends(0, "check", "--warn", "1d")
 	require.Contains(t, s.ends(3, "check"), problem)
 	reachable := nodetest.Text(t, s.Inventory)
-	unreachable := regexp.MustCompile(`m2: \{.*`).ReplaceAllString(reachable, "m2: {address: 127.0.0.1, ssh: {port: 1}}")
-	nodetest.Put(t, s.Inventory, unreachable, 0o600)
-	require.Contains(t, s.ends(0, "check"), "etcd hosts, not checked: m2")
-	require.Contains(t, status(3), problem)
+	s.cutOff("m2")
+	require.Contains(t, s.ends(3, "check"), "etcd hosts, not checked: m2")
+	require.Contains(t, s.status(3), problem)
 	nodetest.Put(t, s.Inventory, reachable, 0o600)
 
 	s.leaveDays(300, "m2", "etcd/peer") // Somebody has renewed it by hand.
 	s.ends(0, "check")
-	status(0)
+	s.status(0)
 
 	// A new server certificate says nothing about the others. A host that cannot be read stays until it leaves the group.
 	s.leaveDays(5, "m2", "etcd/server", "etcd/peer")
 	s.ends(3, "check")
 	s.leaveDays(300, "m2", "etcd/server")
-	nodetest.Put(t, s.Inventory, unreachable, 0o600)
-	s.ends(0, "check")
-	require.Contains(t, status(3), "etcd-peer")
+	s.cutOff("m2")
+	s.ends(3, "check")
+	require.Contains(t, s.status(3), "etcd-peer")
 	s.setGroups(onlyMasters + ", etcd: {hosts: [m3]}")
 	s.ends(0, "check")
-	status(0)
+	s.status(0)
 	nodetest.Put(t, s.Inventory, reachable, 0o600)
 
 	s.leaveDays(5, "m2", "etcd/peer")
 	s.leaveDays(5, "m3", "etcd/peer")
 	s.ends(0, "run", "external-etcd", "--yes")
-	require.Contains(t, status(0), "nothing needs attention")
+	require.Contains(t, s.status(0), "nothing needs attention")
 }
 
 // The guide on kubernetes.io leaves this certificate on every member.

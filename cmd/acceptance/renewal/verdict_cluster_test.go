@@ -72,9 +72,9 @@ func (s seenFrom) workerHeard(at time.Time) {
 }
 
 // ends requires an exit code of check and of an unattended run, and returns what they and status say.
-func (s seenFrom) ends(want int) (check, timer, status string) {
+func (s seenFrom) ends(want int, flags ...string) (check, timer, status string) {
 	s.Helper()
-	hosts, runs := []string{"-i", s.inventory, "--ssh-config", "none"}, s.TempDir()
+	hosts, runs := append([]string{"-i", s.inventory, "--ssh-config", "none"}, flags...), s.TempDir()
 	var said []string
 	for _, args := range [][]string{append([]string{"check"}, hosts...), append([]string{"run", "--unattended", "--set", "restart=none", "--run-dir", runs}, hosts...), {"status", "--run-dir", runs}} {
 		code, stdout, stderr := clitest.Certbook(s.T, args...)
@@ -87,8 +87,14 @@ func (s seenFrom) ends(want int) (check, timer, status string) {
 func TestWorkerIsNamed(t *testing.T) {
 	t.Parallel()
 	s := newSeenFrom(t, 0)
-	check, timer, status := s.ends(0)
-	require.Regexp(t, `^m1: all \d+ certificates are valid and in use; .*not checked: node-b; workers, not checked: w1; not tried: some webhooks, the API server.s connections\n$`, check)
+	check, timer, status := s.ends(3)
+	require.Contains(t, check, "not checked: node-b; workers, not checked: w1; ")
+	for _, said := range []string{check, timer, status} {
+		require.Contains(t, said, "cannot check w1, whose certificates have never been read")
+	}
+
+	check, timer, status = s.ends(0, "--limit", "!workers")
+	require.Regexp(t, `^m1: all \d+ certificates are valid and in use; .*not checked: node-b; not tried: some webhooks, the API server.s connections\n$`, check)
 	require.Empty(t, timer)
 	require.Contains(t, status, "not checked   node-b\n")
 

@@ -41,6 +41,30 @@ func (l *Loaded) SelectedEtcdHosts() (hosts []string) {
 	return hosts
 }
 
+// BeyondLimit returns the workers and etcd hosts that --limit does not select, and those of them that it excludes with "!".
+func (l *Loaded) BeyondLimit() (unselected, excluded []string) {
+	if len(l.limit) == 0 {
+		return nil, nil
+	}
+	var named []string
+	for _, name := range l.ExcludedByName() {
+		members, _ := l.Inventory.Members(name)
+		named = append(named, members...)
+	}
+	etcdHosts, _ := l.Inventory.Members("etcd")
+	selected := l.selected()
+	for _, name := range slices.Concat(l.Workers(), etcdHosts) {
+		if l.IsMaster(name) || slices.Contains(selected, name) {
+			continue
+		}
+		unselected = append(unselected, name)
+		if slices.Contains(named, name) {
+			excluded = append(excluded, name)
+		}
+	}
+	return unselected, excluded
+}
+
 // ChangesWorkers reports whether the playbook is a shipped one that renews certificates on hosts besides the masters.
 func (l *Loaded) ChangesWorkers() bool {
 	switch l.BasedOn() {

@@ -188,6 +188,9 @@ func (a Adviser) Status(end Ending) status.Cluster {
 	a.Access = command.New(a.Access...).Absolute().Words()
 	found := a.found(end)
 	found.SetMembers(a.Members)
+	if a.Docs != nil {
+		found.SetLimit(a.Docs.BeyondLimit())
+	}
 	if a.IsOfFleet && a.Origin.Resumes+a.Origin.Undoes == "" { // Those two take the overlays from a log.
 		found.SetFleet(a.Origin.Invocation.SiteOverlays)
 	}

@@ -18,8 +18,8 @@ import (
 	"certbook/engine"
 )
 
-// timeout is how long all handshakes together may take.
-const timeout = 3 * time.Second
+// timeout is how long all handshakes together may take. A silent endpoint is a finding, so a slow link must not cause one.
+const timeout = 10 * time.Second
 
 // Answer is what one endpoint has shown.
 type Answer struct {

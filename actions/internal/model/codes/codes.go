@@ -75,6 +75,8 @@ const (
 // These are the remaining problems.
 const (
 	RunUnfinished    = "run-unfinished"     // A run stopped partway, and has been neither resumed nor rolled back.
+	HostUnread       = "host-unread"        // A worker or an etcd host cannot be read. It has never been read, or is due by its last known dates.
+	EtcdSilent       = "etcd-silent"        // An endpoint of an external etcd does not answer.
 	RestartRefused   = "restart-refused"    // A repair has left a working process running, because it would not start again.
 	Setting          = "setting"            // A Kubernetes or Certbook setting prevents certificates from working or from being renewed.
 	WorkerLikeMaster = "worker-like-master" // A worker has the private keys, the manifests or the name of a control-plane node.

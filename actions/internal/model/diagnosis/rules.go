@@ -69,6 +69,8 @@ var rules = map[string]rule{
 	codes.NameMissing:          {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
 	codes.TokenRefused:         {isSymptom: filesExplainRefusal}, // Its step names the hosts, and its advice does not.
 	codes.AggregatedAPIRefused: {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
+	codes.HostUnread:           {treatment: refusal, at: byHand},
+	codes.EtcdSilent:           {treatment: refusal, at: byHand, isSymptom: memberCannotRun},
 	codes.RestartRefused:       {treatment: refusal, at: byHand},
 	codes.KubeletRefused:       {treatment: refusal, at: byHand, isSymptom: kubeletLacksCertificate},
 

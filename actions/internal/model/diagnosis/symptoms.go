@@ -50,6 +50,13 @@ func processCannotRun(c *cluster, h Host, _ engine.Finding) bool {
 	return c.cannotRun() || h.hasObstacle
 }
 
+// memberCannotRun reports whether a host of etcd has a problem of its own, which may keep its endpoint silent.
+func memberCannotRun(c *cluster, _ Host, _ engine.Finding) bool {
+	return slices.ContainsFunc(c.hosts, func(h Host) bool {
+		return h.isEtcdHost() && (h.hasObstacle || h.hasFileToMend() || h.has(codes.ProcessDown))
+	})
+}
+
 // masterCannotReport reports whether the master's kubelet does not run, or does not reach the API.
 func masterCannotReport(c *cluster, _ Host, _ engine.Finding) bool {
 	isDown := func(m trust.Master) bool { return !c.works(m) }
