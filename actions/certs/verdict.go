@@ -55,7 +55,7 @@ func (c Controller) conclude(rep *engine.Report) {
 		noteRenewalsByCommands(rep.Steps[name])
 		dropSettledWarnings(rep.Steps[name])
 
-		possibleCauses := slices.DeleteFunc(engine.Problems(host.Findings), isAboutCopy)
+		possibleCauses := slices.DeleteFunc(engine.Problems(host.Findings), stopsNoProcess)
 		isExplained := len(possibleCauses) > 0 || steps.changed || host.Err != nil
 		if unproven := Unproven(steps.proofs.Uses); len(unproven) > 0 && !isExplained {
 			host.Findings = append(host.Findings, engine.Finding{
@@ -70,6 +70,11 @@ func (c Controller) conclude(rep *engine.Report) {
 	ConcludeEtcd(rep)
 	c.concludeLeftOut(rep)
 	c.addFlags(rep)
+}
+
+// stopsNoProcess reports whether a problem cannot be the reason why a component does not run.
+func stopsNoProcess(f engine.Finding) bool {
+	return isAboutCopy(f) || slices.Contains([]string{codes.WebhookRefused, codes.SANMissing, codes.UnitNotChecked}, f.Code)
 }
 
 // dropSettledWarnings removes from the outputs of verify-certs the warnings that the step no longer has, because it was
@@ -243,6 +248,8 @@ func (s hostSteps) isTakenCareOf(f engine.Finding) bool {
 		return slices.Contains(s.plannedSubjects, f.Component)
 	case isAboutCopy(f) && slices.Contains(s.plannedSubjects, f.Subject):
 		return true
+	case f.Code == codes.SANMissing:
+		return slices.Contains(s.plannedSubjects, catalog.APIServing)
 	case fix.Runs(advice.SystemdEtcd):
 		return s.plansEtcd
 	case fix.Runs(advice.Extend):

@@ -85,9 +85,10 @@ reports a kubelet that is not running, and a load balancer that does not answer,
 tests the permissions of admin.conf, some pod tokens on the host, and the API
 server's connections to kubelets and aggregated APIs.
 
-Without fail, or after a renewal, it warns of admission webhooks whose certificate
-is refused or expires soon. With fail, it searches the Secrets for copies once
-after a client certificate was replaced. Later it only reads those that had one.`,
+An admission webhook with failurePolicy Fail is a finding if its certificate is
+refused. Other problems of webhooks are warnings. With fail, it searches the
+Secrets for copies once after a client certificate was replaced. Later it only
+reads those that had one.`,
 		Example: `- id: verify
   action: verify-certs
   retry: {attempts: 10, delay: 2s}`,

@@ -136,7 +136,7 @@ func TestWhatFailsWasAnnounced(t *testing.T) {
 	says(0, "kubeconfig", "--kubeconfig", onController)
 	_, err = useCopy()
 	require.NoError(t, err, "after the advice")
-	repair := says(0, "repair", "--yes")
+	repair := says(attention, "repair", "--yes")
 	assert.Contains(t, repair, webhook+"expired on "+minute)
 	assert.NotContains(t, repair, "nothing to repair")
 }

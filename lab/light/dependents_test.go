@@ -83,8 +83,12 @@ webhooks:
   sideEffects: None
   admissionReviewVersions: [v1]
 END`)
+	for _, line := range append(idle, "certbook run --unattended") {
+		require.Regexp(t, "webhook addon.lab.test of ValidatingWebhookConfiguration addon.* unknown authority", exits(t, host, 3, line))
+	}
+	host.Must(t, adminKubectl+`patch validatingwebhookconfiguration addon -p '{"webhooks": [{"name": "addon.lab.test", "failurePolicy": "Ignore"}]}'`)
 	repair := exits(t, host, 0, "certbook repair --yes")
-	require.Regexp(t, "webhook addon.lab.test of ValidatingWebhookConfiguration addon.* unknown authority.* failurePolicy Fail", repair)
+	require.Regexp(t, "webhook addon.lab.test of ValidatingWebhookConfiguration addon.* unknown authority.* failurePolicy Ignore", repair)
 	require.NotContains(t, repair, "nothing to repair")
 
 	// Large Secrets use up the second of a search, and cost a check nothing.

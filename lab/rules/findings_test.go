@@ -30,7 +30,7 @@ The code also determines whether a finding is a problem or a warning:
   Only the codes in the last table are warnings.
 
 Other warnings have no code, and are in the JSON lists named "warnings". They include those about
-[admission webhooks](reference/checks.md#webhooks-and-copies-in-secrets), which belong to add-ons and never change the exit code, even if a webhook is failing.
+[admission webhooks](reference/checks.md#webhooks-and-copies-in-secrets), if their certificates expire soon, or their failurePolicy is Ignore.
 `
 	for _, decl := range source.Decls {
 		group := decl.(*ast.GenDecl)

@@ -50,8 +50,7 @@ func (c *clusterDependents) tryWebhooksOnce(ctx context.Context, h host) Depende
 	return c.webhooks
 }
 
-// TryDependents tries the webhooks in a check, or on a master with replaced certificates. It also reports the copies
-// in Secrets, which only a run searches for.
+// TryDependents tries the webhooks. It also reports the copies in Secrets, which only a run searches for.
 func (t *Trials) TryDependents(ctx context.Context, p engine.Probe, l kube.Layout, view trust.View, now time.Time, isCheck bool) Dependents {
 	client, err := kubeapi.Local(p, l)
 	if err != nil || !view.Answered() {
@@ -66,16 +65,11 @@ func (t *Trials) TryDependents(ctx context.Context, p engine.Probe, l kube.Layou
 	var webhooks Dependents
 	var copies secrets.Report
 	_ = node.Parallel( // An error is something that was not tried.
-		func() error {
-			if isCheck || len(replaced) > 0 {
-				webhooks = shared.tryWebhooksOnce(ctx, h)
-			}
-			return nil
-		},
+		func() error { webhooks = shared.tryWebhooksOnce(ctx, h); return nil },
 		func() error { copies = shared.copies.Look(ctx, master, maySearch); return nil },
 	)
 	return Dependents{
-		Findings: copies.Findings,
+		Findings: slices.Concat(webhooks.Findings, copies.Findings),
 		Warnings: slices.Concat(webhooks.Warnings, copies.Warnings),
 		Untried:  slices.Concat(webhooks.Untried, copies.Untried),
 		Search:   copies.Search,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net"
 	"net/http"
 	"net/url"
@@ -78,7 +79,7 @@ const maxWebhookServers = 100
 // webhookTimeout is short, because the pods behind a Service may be those of a tenant.
 const webhookTimeout = time.Second
 
-// tryWebhooks warns of each webhook whose certificate is refused, or will soon be.
+// tryWebhooks reports each webhook whose certificate is refused, or will soon be.
 func (h host) tryWebhooks(ctx context.Context) (d Dependents) {
 	webhooks, attempts := h.listWebhooks(ctx)
 	greetings := h.greet(ctx, webhooks)
@@ -98,23 +99,28 @@ func (h host) tryWebhooks(ctx context.Context) (d Dependents) {
 		}
 	}
 	_, d.Untried = connection.Judge(attempts)
-	d.Warnings = connection.WebhookWarnings(problems, node.MaxNamed)
+	d.Findings, d.Warnings = connection.JudgeWebhooks(problems, node.MaxNamed)
 	return d
 }
 
 // webhookCaller describes the host's API server. If its version is unknown, it may be an old one.
 func (h host) webhookCaller(ctx context.Context) connection.WebhookCaller {
 	version, err := h.layout.Version()
+	api, _ := h.layout.Pods.Component(kube.APIServer)
+	hasSetting := func(setting string) bool { return strings.Contains(api.Variable("GODEBUG"), setting) }
 	return connection.WebhookCaller{
 		Now:               h.now,
-		AcceptsCommonName: err != nil || !version.Has(kube.CommonNameRefused),
-		AcceptsSHA1:       err != nil || !version.Has(kube.SHA1Refused),
+		AcceptsCommonName: err != nil || !version.Has(kube.CommonNameRefused) || hasSetting("x509ignoreCN=0"),
+		AcceptsSHA1:       err != nil || !version.Has(kube.SHA1Refused) || hasSetting("x509sha1=1"),
 		SystemCAs:         sync.OnceValues(func() ([]byte, error) { return h.systemCAs(ctx) }),
 	}
 }
 
 // systemCAs returns the CAs of the host, which kubeadm mounts into the API server's container.
 func (h host) systemCAs(ctx context.Context) (bundle []byte, err error) {
+	if api, _ := h.layout.Pods.Component(kube.APIServer); api.Variable("SSL_CERT_FILE")+api.Variable("SSL_CERT_DIR") != "" {
+		return nil, errors.New("the API server has other CAs than the host")
+	}
 	files, err := h.probe.ReadFiles(ctx, "/etc/ssl/certs/*.crt", "/etc/ssl/certs/*.pem")
 	for _, file := range files { // The API server skips a file that it cannot read, too.
 		bundle = append(append(bundle, file.Data...), '\n')
@@ -154,11 +160,22 @@ func (h host) listWebhooks(ctx context.Context) (webhooks []webhook, unlisted []
 		for _, configuration := range list.Items {
 			for _, w := range configuration.Webhooks {
 				w.owner = webhookKinds[i] + " " + configuration.Metadata.Name
-				webhooks = append(webhooks, w)
+				if h.isCalled(w, webhookKinds[i]) {
+					webhooks = append(webhooks, w)
+				}
 			}
 		}
 	}
-	return slices.DeleteFunc(webhooks, func(w webhook) bool { return len(w.Rules) == 0 }), unlisted
+	return webhooks, unlisted
+}
+
+// isCalled reports whether the API server connects to a webhook of some kind with the settings of its configuration.
+func (h host) isCalled(w webhook, kind string) bool {
+	api, _ := h.layout.Pods.Component(kube.APIServer)
+	plugin := strings.TrimSuffix(kind, "WebhookConfiguration") + "AdmissionWebhook"
+	isDisabled := strings.Contains(strings.Join(api.Args.All("disable-admission-plugins"), ","), plugin)
+	callsItself := w.server().name == "kubernetes.default.svc" // It uses its loopback certificate, whatever the caBundle is.
+	return len(w.Rules) > 0 && !isDisabled && !callsItself
 }
 
 // greet makes one handshake with each server of some webhooks, all at the same time.

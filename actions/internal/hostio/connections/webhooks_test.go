@@ -11,8 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/connection"
+	"certbook/actions/internal/model/trust"
+	"certbook/actions/kube"
 	"certbook/actions/kube/kubetest"
+	"certbook/actions/node"
+	"certbook/actions/node/nodetest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -64,6 +69,9 @@ func TestWebhooks(t *testing.T) {
 	ofSystem := authority(year)
 	s.put("/etc/ssl/certs/ca-certificates.crt", string(ofSystem.PEM()))
 	add("system-ca", "Fail", service("hook", serveWebhook(t, ofSystem, -1, year)), nil)
+	add("by-default", "", service("hook", expired), ca.PEM())
+	add("ignored", "Ignore", service("hook", expired), ca.PEM())
+	add("itself", "Fail", fmt.Sprintf(`"service":{"namespace":"default","name":"kubernetes","port":%d}`, good), s.ca.PEM())
 	add("external", "Fail", service("external", expired), ca.PEM())
 	add("mute", "Fail", service("hook", mute.Addr().(*net.TCPAddr).Port), ca.PEM())
 	add("unused", "Fail", service("hook", expired), ca.PEM())
@@ -74,16 +82,26 @@ func TestWebhooks(t *testing.T) {
 	s.answers[group+"mutatingwebhookconfigurations"] = answer{status: 403}
 	s.answers[services+"hook"] = answer{200, `{"spec":{"clusterIP":"127.0.0.1"}}`}
 	s.answers[services+"other"] = s.answers[services+"hook"]
+	s.answers["/api/v1/namespaces/default/services/kubernetes"] = s.answers[services+"hook"]
 	s.answers[services+"external"] = answer{200, `{"spec":{"type":"ExternalName","externalName":"localhost"}}`}
 
 	found := s.host().tryWebhooks(t.Context())
+	refused := []string{
+		`fail .* webhook expired.test of ValidatingWebhookConfiguration expired, at 127.0.0.1: its certificate expired on .* a new certificate`,
+		`webhook other-ca.test .* unknown authority.* into its caBundle`,
+		`webhook other-name.test .* not other.shop.svc.* a new certificate`,
+		`webhook no-bundle.test .* its caBundle is empty.* into its caBundle`,
+		`webhook by-default.test .* expired on`,
+	}
+	require.Len(t, found.Findings, len(refused))
+	for i, pattern := range refused {
+		require.Equal(t, codes.WebhookRefused, found.Findings[i].Code)
+		require.Regexp(t, pattern, found.Findings[i].What+"; "+found.Findings[i].Cure)
+	}
 	wanted := []string{
-		`^webhook expired.test of ValidatingWebhookConfiguration expired, at 127.0.0.1: its certificate expired on .*Fail, .* fail`,
 		`^webhook soon.test .* at hook.shop.svc: its certificate works only until .*Ignore, .* pass unchecked; its add-on may still renew it`,
 		`^webhook ca-soon.test .* works only until ` + ending.Cert.NotAfter.UTC().Format("2006-01-02 15:04") + ".* renew its CA",
-		`^webhook other-ca.test .* unknown authority.* into its caBundle`,
-		`^webhook other-name.test .* not other.shop.svc.* a new certificate`,
-		`^webhook no-bundle.test .* its caBundle is empty.* into its caBundle`,
+		`^webhook ignored.test .* expired on .*Ignore, .* pass unchecked`,
 	}
 	require.Len(t, found.Warnings, len(wanted))
 	for i, pattern := range wanted {
@@ -95,6 +113,15 @@ func TestWebhooks(t *testing.T) {
 		untried = append(untried, name)
 	}
 	require.Equal(t, []string{"MutatingWebhookConfigurations", "external.test", "mute.test", "public.test"}, untried)
+}
+
+func TestARunAsksForWebhooksAlthoughItHasReplacedNothing(t *testing.T) {
+	master, _ := nodetest.Serving(t)
+	layout, now, err := node.SurveyNow(t.Context(), master)
+	require.NoError(t, err)
+	found := new(Trials).TryDependents(t.Context(), master, layout, trust.View{Time: now.Format(time.RFC3339)}, now, false)
+	require.Len(t, found.Untried, 1, "this master has no openssl")
+	require.Equal(t, "some webhooks", found.Untried[0].What)
 }
 
 func TestWebhookWithOnlyACommonName(t *testing.T) {
@@ -110,9 +137,19 @@ func TestWebhookWithOnlyACommonName(t *testing.T) {
 	require.Zero(t, fault)
 }
 
-func TestAPIServerNeedsNoBundleForItself(t *testing.T) {
-	const name = "kubernetes.default.svc"
-	s := newMaster(t)
-	_, fault := s.host().webhookCaller(t.Context()).Verify([][]byte{issue(t, &s.ca, name).Cert.Raw}, nil, name)
+func TestWebhookWhoseCertificateIsNewerThanTheCheck(t *testing.T) {
+	const name = "hook.shop.svc"
+	ca := issue(t, nil, "addon")
+	leaf := issue(t, &ca, name).Cert
+	_, fault := connection.WebhookCaller{Now: leaf.NotBefore.Add(-5 * time.Second)}.Verify([][]byte{leaf.Raw}, ca.PEM(), name)
 	require.Zero(t, fault)
+	_, fault = connection.WebhookCaller{Now: leaf.NotBefore.Add(-time.Hour)}.Verify([][]byte{leaf.Raw}, ca.PEM(), name)
+	require.True(t, fault.IsRefused)
+}
+
+func TestWebhooksOfADisabledPluginAreNotCalled(t *testing.T) {
+	api := kube.Manifest{Component: kube.APIServer, Args: kube.Args{"--disable-admission-plugins=PodSecurity,MutatingAdmissionWebhook"}}
+	h, w := host{layout: kube.Layout{Pods: kube.Pods{Manifests: []kube.Manifest{api}}}}, webhook{Rules: []struct{}{{}}}
+	require.False(t, h.isCalled(w, "MutatingWebhookConfiguration"))
+	require.True(t, h.isCalled(w, "ValidatingWebhookConfiguration"))
 }

@@ -14,6 +14,7 @@ const (
 	CertificateBroken      = "certificate-broken"        // A certificate does not match its key or its CA, or has the wrong SANs, subject or key usages.
 	CertificateUnmanaged   = "certificate-unmanaged"     // A certificate that kubeadm does not manage expires soon or has expired, and may be in use.
 	OldCertificateInUse    = "old-certificate-in-use"    // A process still uses a certificate that was replaced on disk.
+	SANMissing             = "san-missing"               // The API server's certificate lacks a SAN that add_sans asks for.
 	RequestPending         = "request-pending"           // A kubelet's CSR is waiting for approval.
 	SecretCopy             = "secret-copy"               // A Secret has a copy of admin.conf or of another client certificate, which expires soon or has expired.
 	KubeconfigCopy         = "kubeconfig-copy"           // A copy of admin.conf in a home directory expires soon, or has expired within the last 30 days.
@@ -38,6 +39,7 @@ const (
 	TokenRefused         = "token-refused"          // A pod or CNI plugin cannot use the API with its service account token and its copy of the CA.
 	KubeletRefused       = "kubelet-refused"        // TLS, authentication or authorization fails between the API server and a kubelet.
 	AggregatedAPIRefused = "aggregated-api-refused" // TLS or authentication fails between the API server and an aggregated API, such as metrics-server.
+	WebhookRefused       = "webhook-refused"        // The API server refuses the certificate of an admission webhook with failurePolicy Fail, so the matching API requests fail.
 )
 
 // These problems block the control plane or a renewal. You have to fix them yourself.
@@ -81,6 +83,7 @@ const (
 	Setting          = "setting"            // A Kubernetes or Certbook setting prevents certificates from working or from being renewed.
 	WorkerLikeMaster = "worker-like-master" // A worker has the private keys, the manifests or the name of a control-plane node.
 	NotKubeadm       = "not-kubeadm"        // The host runs a distribution that does not use kubeadm, such as k3s.
+	UnitNotChecked   = "unit-not-checked"   // The systemd unit of a component does not show which certificates it uses, or one of those cannot be read.
 )
 
 // These are warnings. They do not change the exit code.

@@ -23,7 +23,7 @@ const (
 	NetworkPlugin             // a kubeconfig in /etc/cni/net.d to the API
 	Kubelet                   // an API server to a kubelet
 	AggregatedAPI             // an API server to an aggregated API
-	Webhook                   // an API server to an admission webhook; a refusal is only a warning, so Judge gets none
+	Webhook                   // an API server to an admission webhook; JudgeWebhooks reports the refusals
 )
 
 // Attempt is one connection that was tried. Its texts come from a host.
@@ -77,6 +77,7 @@ func Judge(attempts []Attempt) (findings []engine.Finding, untried []trust.Untri
 var kindsOfFinding = map[string][]Kind{
 	codes.KubeletRefused:       {Admin, Kubelet},
 	codes.AggregatedAPIRefused: {Admin, AggregatedAPI},
+	codes.WebhookRefused:       {Webhook},
 	codes.TokenRefused:         {Pod, PodWithSecret, NetworkPlugin},
 }
 

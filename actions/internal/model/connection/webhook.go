@@ -7,11 +7,14 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
+	"certbook/engine"
 	"certbook/schema/display"
 )
 
-// A webhook belongs to an add-on, and a tenant may run its pods. So its problems are warnings, and no findings.
+// A webhook belongs to an add-on, which may still renew its certificate. So a problem is only a finding if it makes
+// API requests fail now.
 
 // maxWebhookChain is how many certificates of a chain are looked at. Each may cost a signature check for every other one.
 const maxWebhookChain = 8
@@ -26,7 +29,10 @@ type WebhookCaller struct {
 }
 
 // WebhookFault says why the API server refuses a webhook, or soon will, and what to do. It is zero for a healthy one.
-type WebhookFault struct{ What, Fix string }
+type WebhookFault struct {
+	What, Fix string
+	IsRefused bool // The API server refuses it now.
+}
 
 // Verify verifies the chain of a webhook as the API server does. The reply only says whether the chain could be judged.
 func (c WebhookCaller) Verify(raw [][]byte, caBundle []byte, name string) (Reply, WebhookFault) {
@@ -35,6 +41,9 @@ func (c WebhookCaller) Verify(raw [][]byte, caBundle []byte, name string) (Reply
 		return Untried(err.Error()), WebhookFault{}
 	}
 	leaf, reply := chain[0], Reply{Answer: Accepted}
+	if age := c.Now.Sub(leaf.NotBefore); age < 0 && age > -time.Minute { // It may have been issued since the clock was read.
+		c.Now = leaf.NotBefore
+	}
 	options := x509.VerifyOptions{DNSName: name, CurrentTime: c.Now, Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
 	for _, intermediate := range chain[1:] {
 		options.Intermediates.AddCert(intermediate)
@@ -47,11 +56,10 @@ func (c WebhookCaller) Verify(raw [][]byte, caBundle []byte, name string) (Reply
 	}
 
 	verified, err := leaf.Verify(options)
-	hasOnlyCommonName := len(leaf.DNSNames) == 0 && leaf.Subject.CommonName == name
-	oldServerMayAccept := hasOnlyCommonName && c.AcceptsCommonName || usesSHA1(leaf) && c.AcceptsSHA1
+	oldServerMayAccept := hasOnlyCommonName(leaf, name) && c.AcceptsCommonName || slices.ContainsFunc(chain, usesSHA1) && c.AcceptsSHA1
 	switch {
 	case c.Now.After(leaf.NotAfter):
-		return reply, WebhookFault{display.Message("its certificate expired on %s", minute(leaf.NotAfter)), replaceCertificate()}
+		return reply, WebhookFault{What: display.Message("its certificate expired on %s", minute(leaf.NotAfter)), Fix: replaceCertificate(), IsRefused: true}
 	case err != nil && oldServerMayAccept:
 		return Untried(display.Message("only old versions of Kubernetes accept its certificate: %v", err)), WebhookFault{}
 	case err != nil:
@@ -78,7 +86,7 @@ func (c WebhookCaller) rootsFor(caBundle []byte, name string) (roots []byte, are
 		return caBundle, true
 	}
 	isInCluster := strings.HasSuffix(name, ".svc") || strings.HasSuffix(name, ".cluster.local")
-	if !isInCluster || name == "kubernetes.default.svc" { // The API server calls itself with its loopback certificate.
+	if !isInCluster {
 		return nil, false
 	}
 	roots, err := c.SystemCAs()
@@ -87,7 +95,8 @@ func (c WebhookCaller) rootsFor(caBundle []byte, name string) (roots []byte, are
 
 // refusalOf tells from the error of a verification whether the certificate, its CA or the caBundle has to change.
 func refusalOf(leaf *x509.Certificate, hasBundle bool, err error) WebhookFault {
-	fault := WebhookFault{display.Message("the API server refuses its certificate (%s)", trust.Clip(err.Error())), replaceCertificate()}
+	what := display.Message("the API server refuses its certificate (%s)", trust.Clip(err.Error()))
+	fault := WebhookFault{What: what, Fix: replaceCertificate(), IsRefused: true}
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && !invalid.Cert.Equal(leaf) {
 		fault.Fix = replaceCA()
 	}
@@ -106,6 +115,12 @@ func replaceCertificate() string {
 
 func replaceCA() string {
 	return display.Message("renew its CA as its add-on's documentation describes, and update its caBundle")
+}
+
+// hasOnlyCommonName reports whether a certificate has no DNS names, but a common name that matches.
+func hasOnlyCommonName(c *x509.Certificate, name string) bool {
+	asName := x509.Certificate{DNSNames: []string{c.Subject.CommonName}}
+	return len(c.DNSNames) == 0 && asName.VerifyHostname(name) == nil
 }
 
 func usesSHA1(c *x509.Certificate) bool {
@@ -137,9 +152,9 @@ type WebhookProblem struct {
 	Fault               WebhookFault
 }
 
-// WebhookWarnings returns at most so many warnings, and one that counts the rest. Webhooks that only differ in
-// their names share one.
-func WebhookWarnings(problems []WebhookProblem, most int) (warnings []string) {
+// JudgeWebhooks returns a finding for each webhook that makes API requests fail now, and a warning for each other
+// problem. After the most of either kind, one more counts the rest. Webhooks that only differ in their names share one.
+func JudgeWebhooks(problems []WebhookProblem, most int) (findings []engine.Finding, warnings []string) {
 	var groups []WebhookProblem
 	names := map[WebhookProblem][]string{}
 	for _, p := range problems {
@@ -150,16 +165,41 @@ func WebhookWarnings(problems []WebhookProblem, most int) (warnings []string) {
 		}
 		names[p] = append(names[p], name)
 	}
-	for _, g := range groups[:min(len(groups), most)] {
-		effect := display.Message("with failurePolicy Fail, the matching API requests then fail (failed calling webhook)")
-		if g.IsIgnored {
-			effect = display.Message("with failurePolicy Ignore, the matching API requests then pass unchecked")
+	for _, g := range groups {
+		if g.Fault.IsRefused && !g.IsIgnored {
+			findings = append(findings, g.finding(names[g]))
+		} else {
+			warnings = append(warnings, g.warning(names[g]))
 		}
-		warnings = append(warnings, display.Message("webhook %s of %s, at %s: %s; %s; %s",
-			display.Names(names[g], mostNames), trust.Clip(g.Owner), trust.Clip(g.Server), g.Fault.What, effect, g.Fault.Fix))
 	}
-	if more := len(groups) - most; more > 0 {
-		warnings = append(warnings, display.Message("%d more webhooks have such a problem", more))
+	if more := len(findings) - most; more > 0 {
+		findings = append(findings[:most], engine.Finding{
+			Code: codes.WebhookRefused,
+			What: display.Message("the API server refuses the certificates of %d more webhooks", more),
+			Cure: display.Message("fix the other webhooks, and check again"),
+		})
 	}
-	return warnings
+	if more := len(warnings) - most; more > 0 {
+		warnings = append(warnings[:most], display.Message("%d more webhooks have such a problem", more))
+	}
+	return findings, warnings
+}
+
+func (p WebhookProblem) finding(names []string) engine.Finding {
+	return engine.Finding{
+		Code:    codes.WebhookRefused,
+		Subject: strings.Join(names[:min(len(names), mostNames)], ", "),
+		What: display.Message("API requests fail (failed calling webhook) because of the webhook %s of %s, at %s: %s",
+			display.Names(names, mostNames), trust.Clip(p.Owner), trust.Clip(p.Server), p.Fault.What),
+		Cure: display.Message("fix the webhook that is refused: %s", p.Fault.Fix),
+	}
+}
+
+func (p WebhookProblem) warning(names []string) string {
+	effect := display.Message("with failurePolicy Fail, the matching API requests then fail (failed calling webhook)")
+	if p.IsIgnored {
+		effect = display.Message("with failurePolicy Ignore, the matching API requests then pass unchecked")
+	}
+	return display.Message("webhook %s of %s, at %s: %s; %s; %s",
+		display.Names(names, mostNames), trust.Clip(p.Owner), trust.Clip(p.Server), p.Fault.What, effect, p.Fault.Fix)
 }

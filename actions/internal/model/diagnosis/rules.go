@@ -69,6 +69,7 @@ var rules = map[string]rule{
 	codes.NameMissing:          {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
 	codes.TokenRefused:         {isSymptom: filesExplainRefusal}, // Its step names the hosts, and its advice does not.
 	codes.AggregatedAPIRefused: {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
+	codes.WebhookRefused:       {treatment: refusal, at: byHand},
 	codes.HostUnread:           {treatment: refusal, at: byHand},
 	codes.EtcdSilent:           {treatment: refusal, at: byHand, isSymptom: memberCannotRun},
 	codes.RestartRefused:       {treatment: refusal, at: byHand},
