@@ -12,6 +12,7 @@ vars:
   verify_served: {default: true, about: "Check whether processes use the certificates on disk, by TLS handshakes and process start times."}
   missing: {default: generate, about: "What a renewal does about a missing file. With skip, one that no component reads is fine."}
   signer: {default: kubeadm, about: "Who signs in a renewal. With certbook, kubeadm is not required."}
+  add_sans: {default: [], about: SANs that the API server's certificate must have.}
   kubeconfig_users: {default: [], about: "Further users whose ~/.kube/config a renewal updates."}
 
 plays:
@@ -22,7 +23,7 @@ plays:
     steps:
       - id: expiry
         action: check-expiry
-        with: {before: "${vars.renew_before}", missing: "${vars.missing}", users: "${vars.kubeconfig_users}", final: true}
+        with: {before: "${vars.renew_before}", missing: "${vars.missing}", add_sans: "${vars.add_sans}", users: "${vars.kubeconfig_users}", final: true}
         timeout: 2m         # a host that hangs does not delay the others
 
       # Check whether the processes use the certificates on disk.

@@ -26,6 +26,7 @@ vars:
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}
   verify_served: {default: true, about: Verify that the restored certificates are in use.}
   health_gate: {default: true, about: Only change a control-plane node if the cluster can tolerate losing it.}
+  add_sans: {default: [], about: SANs that the API server's certificate must have.}
 
 plays:
   # Prevents two runs from changing the same cluster at once, wherever they were
@@ -134,7 +135,7 @@ plays:
         name: the expiry dates
         action: check-expiry
         when: host.name not in vars.other_hosts
-        with: {before: "${vars.renew_before}"}
+        with: {before: "${vars.renew_before}", add_sans: "${vars.add_sans}"}
         on_error: warn
 
       - place: after_host

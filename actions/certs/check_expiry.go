@@ -31,6 +31,7 @@ type CheckExpiry struct {
 	Final    bool            `yaml:"final" doc:"report all certificate problems as findings, because no renewal follows"`
 	Missing  string          `yaml:"missing" default:"generate" enum:"fail|skip|generate" doc:"as for renew-certs; with skip, a missing file is fine unless a component reads it"`
 	Keys     bool            `yaml:"keys" doc:"compare each certificate, and sa.pub, with its private key; implied by final"`
+	AddSANs  []string        `yaml:"add_sans" examples:"[[api.example]]" doc:"as for renew-certs; one that the API server's certificate lacks is a finding"`
 
 	Others     othercerts.Others `yaml:"others" doc:"the certificates of your own services; built-in playbooks set it from other_certificates"`
 	OnlyOthers bool              `yaml:"only_others" doc:"check only those, for hosts outside the cluster"`
@@ -82,7 +83,7 @@ It also lists certificates that kubeadm does not manage: those in flags,
 configuration files and etcd's systemd unit (--tls-cert-file, --tls-sni-cert-key,
 the kubelet's tlsCertFile, webhooks), and other files in kubeadm's directories.
 renew leaves them alone: one that is due is a finding, and none of the counts in the
-outputs includes it.
+outputs includes it. A unit that does not show its certificates is a finding, too.
 
 Expiry is checked against the host's clock or the controller's, whichever is
 later; a wrong clock is reported. It changes nothing, and does not fail if a
@@ -174,6 +175,8 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 			host.clock.Findings(),
 			host.clock.Impossible(layout, found),
 			a.unmanagedFindings(layout, unmanaged, now),
+			a.unclearUnitFindings(p, layout),
+			a.sanFindings(layout, found),
 			host.otherDistributions,
 			keyFindings,
 			settingFindings(layout, found, wrongSettings),

@@ -62,13 +62,13 @@ func (l Layout) unclearEtcdUnit(isEtcdMember bool) (unit Manifest, why string) {
 	if unit, exists := l.etcdUnit(Etcd); exists && !l.isMasked(unit.Path) {
 		return unit, l.whyEtcdIsUnclear(unit)
 	}
-	const reason = "Certbook only reads the certificates of an etcd whose unit is called etcd.service"
+	reason := display.Message("Certbook only reads the certificates of an etcd whose unit is called etcd.service")
 	others := slices.DeleteFunc(l.unitsNamedLikeEtcd(true), func(m Manifest) bool { return l.isMasked(m.Path) })
 	if i := slices.IndexFunc(others, Manifest.showsAllFlags); i >= 0 {
-		return others[i], display.Message(reason)
+		return others[i], reason
 	}
 	if isEtcdMember && len(others) > 0 {
-		return others[0], display.Message(reason)
+		return others[0], reason
 	}
 	return Manifest{}, ""
 }

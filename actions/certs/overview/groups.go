@@ -173,9 +173,9 @@ func (h HostCheck) isWrongSharedFile(file string) bool {
 	return len(h.wrongSharedFiles()) > 0 && !slices.ContainsFunc(h.Expiry.Certificates, isOwnCertificate)
 }
 
-// notMaster reports whether a host has none of the certificates.
+// notMaster reports whether a host has none of the certificates, and no unit that may hide some.
 func (h HostCheck) notMaster() bool {
-	return len(h.Expiry.Certificates) == h.Expiry.Missing
+	return len(h.Expiry.Certificates) == h.Expiry.Missing && len(h.uncheckedUnits()) == 0
 }
 
 // parse returns a time of certs.Certificate, zero if there is none.

@@ -60,6 +60,9 @@ func (o Overview) Sentence() string {
 	if members := o.uncheckedEtcdHosts(); len(members) > 0 {
 		clauses = append(clauses, o.Say("etcd hosts, not checked: %s", o.Names(members, most)))
 	}
+	if units := o.uncheckedUnits(); len(units) > 0 {
+		clauses = append(clauses, o.Say("units, not checked: %s", o.Names(units, most)))
+	}
 	if kinds := o.untried(); len(kinds) > 0 {
 		clauses = append(clauses, o.Say("not tried: %s", strings.Join(kinds, ", ")))
 	}
@@ -74,6 +77,23 @@ func (o Overview) Sentence() string {
 		subject = o.Say("%d of %s", len(checked), o.Count(len(o.Hosts), noun))
 	}
 	return subject + ": " + o.join(clauses...)
+}
+
+// uncheckedUnits returns the systemd units whose certificates were not checked on some host, each once.
+func (o Overview) uncheckedUnits() (units []string) {
+	for _, h := range o.Hosts {
+		units = append(units, h.uncheckedUnits()...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(units)))
+}
+
+func (h HostCheck) uncheckedUnits() (units []string) {
+	for _, f := range h.Findings {
+		if f.Code == codes.UnitNotChecked {
+			units = append(units, f.Subject)
+		}
+	}
+	return units
 }
 
 // sharedFiles is what the sentence says if a CA or sa.key is wrong, although each certificate is fine by itself.

@@ -63,6 +63,11 @@ func (o Others) Has(file string) bool {
 	return slices.ContainsFunc(List(o).entries(), func(e Entry) bool { return e.File == file })
 }
 
+// HasPort reports whether one of them is served at a port.
+func (o Others) HasPort(port int) bool {
+	return slices.ContainsFunc(List(o).entries(), func(e Entry) bool { return e.Port == port })
+}
+
 // Adopt marks those of kubeadm's certificates as no longer external that are listed, because their entry says
 // who signs them. It changes found, and returns it.
 func (o Others) Adopt(found []kube.Found) []kube.Found {

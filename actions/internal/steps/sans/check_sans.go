@@ -50,7 +50,7 @@ func (a *checkSANs) Check(ctx context.Context, p engine.Probe) (res engine.Resul
 	if left.Empty() {
 		return res, nil
 	}
-	if err := left.possible(layout, f); err != nil {
+	if err := left.Possible(layout, f); err != nil {
 		return res, err
 	}
 	if err := left.checkCluster(ctx, p, layout, f); err != nil || len(left.Remove) == 0 {
@@ -70,8 +70,8 @@ func External(f kube.Found) error {
 	return display.Errorf("the names of %s cannot be changed here, because the key of its CA is not on this host; have the CA issue one with the new names", f.Path)
 }
 
-// possible returns an error if a new certificate would not give clients the new names.
-func (c Change) possible(layout kube.Layout, f kube.Found) error {
+// Possible returns an error if a new certificate would not give clients the new names.
+func (c Change) Possible(layout kube.Layout, f kube.Found) error {
 	if f.External {
 		return External(f)
 	}
