@@ -16,7 +16,9 @@ import (
 // Follow adds the result of external-etcd to that of the renewal or the check after it. The hosts stay as the later one
 // has found them. If external-etcd has failed, so has the whole.
 func (c *Cluster) Follow(etcd Cluster) {
-	c.Postponed = union(etcd.Postponed, c.Postponed...)
+	for _, reason := range etcd.Postponed {
+		c.Postponed = union(c.Postponed, advice.ExternalEtcd+": "+reason)
+	}
 	c.Warnings = union(etcd.Warnings, c.Warnings...)
 	if etcd.onlyWaits() && etcd.Error != c.Error {
 		c.Postponed = union(c.Postponed, etcd.Error)

@@ -3,10 +3,12 @@ package launch
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
@@ -104,7 +106,28 @@ func (j *Job) runEtcd(ctx context.Context, run advice.Advice, dryRun *engine.Rep
 func (j *Job) loadEtcd(ctx context.Context, run advice.Advice, dryRun *engine.Report) (*Job, error) {
 	o := j.cluster.opt
 	o.precedesRenewal = true
-	return j.loadStep(ctx, run, o, dryRun)
+	etcd, err := j.loadStep(ctx, run, o, dryRun)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := etcd.compile("", mode{dryRun: true, unattended: true})
+	if err != nil {
+		return nil, err
+	}
+	// If the inventory gives renew_before only to the masters, the members count as due within that time too.
+	for _, h := range overview.New(dryRun, time.Now()).Hosts {
+		if h.Expiry != nil && h.Expiry.EtcdHost && isShorter(plan.Hosts[h.Host].Vars["renew_before"], h.Expiry.DueWithin) {
+			return j.loadStep(ctx, run.With("renew_before="+h.Expiry.DueWithin), o, dryRun)
+		}
+	}
+	return etcd, nil
+}
+
+// isShorter compares the value of a variable with a duration such as "30d".
+func isShorter(value any, than string) bool {
+	own, err := schema.ParseDuration(fmt.Sprint(value))
+	other, _ := schema.ParseDuration(than) // A check has written it.
+	return err == nil && own < other
 }
 
 // A gate beside a step of the renewal has no place in external-etcd, but the site means it for every change. So a dry
@@ -147,15 +170,17 @@ func (j *Job) rehearseEtcd(ctx context.Context, trial *Result, ctl Control) erro
 		return nil
 	}
 	j.addEtcdHosts(ctx, trial.Report, mode{unattended: true}, ctl)
+	for _, host := range trial.Report.Hosts {
+		for _, name := range slices.Sorted(maps.Keys(host.UncheckedEtcdHosts)) {
+			j.warn(display.Message("a timer can neither check nor renew etcd on %s: %s", name, host.UncheckedEtcdHosts[name]))
+		}
+	}
 	run, _ := certs.EtcdRenewal(trial.Report)
 	if run.IsZero() {
 		return nil
 	}
 	j.warnOfUnaskedGates(trial)
-	etcd, err := j.loadEtcd(ctx, run, trial.Report)
-	if err == nil {
-		_, err = etcd.compile("", mode{dryRun: true, unattended: true})
-	}
+	_, err := j.loadEtcd(ctx, run, trial.Report)
 	return err
 }
 
