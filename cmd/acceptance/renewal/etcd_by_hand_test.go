@@ -11,14 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// status returns what 'certbook status' prints.
-func (s splitSandbox) status(want int) string {
-	s.Helper()
-	code, stdout, stderr := clitest.Certbook(s.T, "status", "--run-dir", s.Runs)
-	require.Equal(s, want, code, stdout+stderr)
-	return stdout
-}
-
 // rollBack undoes the first run that some output names. The gate would take the endpoints on the loopback address for a
 // member that m1 has lost.
 func (s splitSandbox) rollBack(output string) {

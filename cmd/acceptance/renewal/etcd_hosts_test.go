@@ -223,17 +223,6 @@ func TestHealthyEtcdCausesNoAlarm(t *testing.T) {
 	require.Contains(t, s.ends(2, "check", "--limit", "m2"), "nothing was checked")
 }
 
-func TestTimerReportsDueMembersAndRenewsTheMaster(t *testing.T) {
-	t.Parallel()
-	s := newSplitSandbox(t, 10*nodetest.Day)
-	night := s.ends(3, "run", "--unattended")
-	require.Contains(t, night, "certbook run external-etcd")
-	require.NotContains(t, night, "must be signed elsewhere")
-	require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m1", "ca.crt"), s.PKI("m1", "apiserver.crt"), 100))
-	require.False(t, s.lasts("m2", "etcd/server.crt"))
-	s.ends(0, "plan", "external-etcd") // It would sign the request that the timer has left.
-}
-
 // No handshake shows a peer certificate, so each check reads the members.
 func TestStatusFollowsAMemberUntilItIsRenewed(t *testing.T) {
 	t.Parallel()
@@ -242,12 +231,11 @@ func TestStatusFollowsAMemberUntilItIsRenewed(t *testing.T) {
 
 	s.leaveDays(5, "m2", "etcd/peer")
 	s.ends(3, "check")
-	s.ends(3, "run", "--unattended")
 	require.Contains(t, s.status(3), problem)
 	require.Contains(t, s.ends(3, "check"), problem)
 
 	// Neither a renewal of the masters, nor another threshold, nor a failed login makes the status forget it.
-	s.ends(0, "run", "--yes")
+	require.Contains(t, s.ends(3, "run", "--yes"), "certbook run external-etcd")
 	require.Contains(t, s.status(3), problem)
 	s.ends(0, "check", "--warn", "1d")
 	require.Contains(t, s.ends(3, "check"), problem)

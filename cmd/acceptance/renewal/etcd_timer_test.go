@@ -172,6 +172,11 @@ func TestWhenATimerLeavesEtcdAlone(t *testing.T) {
 	_, playbook, _ := clitest.Certbook(t, "playbooks", "renew")
 	nodetest.Put(t, copyOfRenew, playbook, 0o600)
 	require.Contains(t, s.timer(3, "", copyOfRenew).output+s.status(3), "certbook run external-etcd")
+
+	fleet := filepath.Join(s.Dir, "fleet.yaml")
+	nodetest.Put(t, fleet, "{version: 1, retries: 0, clusters: [{name: ours, inventory: "+s.Inventory+"}]}", 0o600)
+	code, stdout, stderr := clitest.Certbook(t, "fleet", "run", fleet, "--unattended", "--run-dir", t.TempDir())
+	require.Equal(t, 3, code, stdout+stderr)
 	require.Equal(t, before, s.KubernetesFiles())
 
 	s.ends(0, "run", "external-etcd", "--unattended") // It is the second timer of a site.
