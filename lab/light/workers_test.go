@@ -47,9 +47,10 @@ func TestCheckReadsWorkers(t *testing.T) {
 
 	signForWorker(time.Now().Add(2*time.Hour + 30*time.Minute))
 	m.Must(t, "sed -i 's/rotateCertificates: true/rotateCertificates: false/' w1/var/lib/kubelet/config.yaml")
-	for command, code := range map[string]int{check: 3, timer: 4, timer + " --set force=true --set 'names=[admin.conf]'": 4} {
+	// The certificate is not in the last tenth of its short life, so it is not due, and the timer does not fail.
+	for _, command := range []string{check, timer, timer + " --set force=true --set 'names=[admin.conf]'"} {
 		out := m.Run(t, command)
-		require.Equal(t, code, out.Code, "%s\n%s%s", command, out.Stdout, out.Stderr)
+		require.Equal(t, 3, out.Code, "%s\n%s%s", command, out.Stdout, out.Stderr)
 		require.Contains(t, out.Stdout+out.Stderr, "disables rotation", command)
 		t.Log(out.Stdout + out.Stderr)
 	}
