@@ -42,7 +42,8 @@ func TestRenewal(t *testing.T) {
 	require.Contains(t, s.certbook(0, "plan"), "reload haproxy")
 	require.Equal(t, oldFile, s.text(tlsFile))
 
-	renewal := s.certbook(0, "run --unattended --limit m1,m2,lb1"+s.logPlaces())
+	renewal := s.certbook(4, "run --unattended --limit m1,m2,lb1"+s.logPlaces())
+	require.Regexp(t, `on m3 have less than 10d left: kube-apiserver \(in memory\)$`, renewal, "only the master that was left out has one")
 	require.Regexp(t, "^(run\n)+before m2\nafter m2\nbefore lb1\nafter lb1\n$", s.text("places"))
 	require.NotEqual(t, oldSerial, s.serial(tlsFile))
 	require.Equal(t, s.serial(tlsFile), s.served(port, siteCA+".crt", "-verify_hostname shop.example"))
