@@ -51,7 +51,7 @@ insert:
 		documents := Documents{Root: t.TempDir(), Overlays: []string{overlay}, Set: set}
 		job, err := New(Options{Documents: documents, RunDir: t.TempDir()}).Load(t.Context(), advice.Renew)
 		require.NoError(t, err)
-		p, err := (&repair{site: job}).propose(t.Context(), advice.Step{Advice: advice.Run(advice.Renew)})
+		p, err := (&repair{site: job, Repaired: &Repaired{Check: &Result{}}}).propose(t.Context(), advice.Step{Advice: advice.Run(advice.Renew)})
 		require.NoError(t, err)
 		return p.Cost.Restarts
 	}

@@ -24,6 +24,8 @@ type seenFrom struct {
 	*testing.T
 	tree           kubeadm.Tree
 	dir, inventory string
+
+	isInLastDays bool // The timer then exits with 4.
 }
 
 // newSeenFrom serves the certificates of node-a, and those of node-b, which have so long left.
@@ -78,7 +80,11 @@ func (s seenFrom) ends(want int, flags ...string) (check, timer, status string) 
 	var said []string
 	for _, args := range [][]string{append([]string{"check"}, hosts...), append([]string{"run", "--unattended", "--set", "restart=none", "--run-dir", runs}, hosts...), {"status", "--run-dir", runs}} {
 		code, stdout, stderr := clitest.Certbook(s.T, args...)
-		require.Equal(s, want, code)
+		if args[0] == "run" && s.isInLastDays {
+			require.Equal(s, 4, code)
+		} else {
+			require.Equal(s, want, code)
+		}
 		said = append(said, stdout+stderr)
 	}
 	return said[0], said[1], said[2]
@@ -107,7 +113,9 @@ func TestWorkerIsNamed(t *testing.T) {
 
 func TestForgottenMasterIsNamed(t *testing.T) {
 	t.Parallel()
-	check, timer, status := newSeenFrom(t, 48*time.Hour).ends(3)
+	s := newSeenFrom(t, 48*time.Hour)
+	s.isInLastDays = true
+	check, timer, status := s.ends(3)
 	for _, said := range []string{check, timer, status} {
 		require.Contains(t, said, "the master node-b was not checked, and its certificate apiserver expires on ")
 	}
