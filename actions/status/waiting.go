@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
+	"certbook/engine"
 	"certbook/schema/advice"
 )
 
@@ -14,18 +16,45 @@ func (c *Cluster) Wait(reason string, now time.Time) {
 	if c.Urgency(now) == certs.Urgent || len(c.Unfinished) > 0 || slices.ContainsFunc(c.route, isRepair) {
 		return
 	}
-	changesCluster := func(a advice.Advice) bool { return a.Verb == advice.VerbRun && !a.Runs(advice.CheckOnly) }
 	instead := advice.Manual(reason)
 	if first := slices.IndexFunc(c.nextSteps, changesCluster); first >= 0 {
 		c.nextSteps = append(slices.Clone(c.nextSteps[:first]), instead)
 		c.Next = sentences(c.nextSteps)
 	}
 	for _, h := range c.Hosts {
-		for i, f := range h.Findings {
-			if changesCluster(f.Advised()) {
-				h.Findings[i] = f.With(instead)
-				h.Findings[i].Own = advice.Advice{}
-			}
+		replaceRuns(h.Findings, instead)
+	}
+}
+
+// CanWait reports whether the cluster of a check or a plan is neither urgent nor damaged.
+func CanWait(rep *engine.Report, now time.Time) bool {
+	return overview.New(rep, now).Urgency() != certs.Urgent && !slices.ContainsFunc(rep.Route, isRepair)
+}
+
+// WaitAfterCheck is [Cluster.Wait] for the report of a check. It reports whether it has replaced any advice.
+func WaitAfterCheck(check *engine.Report, reason string, now time.Time) bool {
+	first := slices.IndexFunc(check.Route, func(s advice.Step) bool { return changesCluster(s.Advice) })
+	if first < 0 || !CanWait(check, now) {
+		return false
+	}
+	instead := advice.Manual(reason)
+	check.Route = append(slices.Clone(check.Route[:first]), advice.Step{Kind: advice.KindPerson, Advice: instead})
+	for _, h := range check.Hosts {
+		replaceRuns(h.Findings, instead)
+	}
+	return true
+}
+
+func changesCluster(a advice.Advice) bool {
+	return a.Verb == advice.VerbRun && !a.Runs(advice.CheckOnly)
+}
+
+// replaceRuns gives other advice to the findings whose command would change the cluster.
+func replaceRuns(findings []engine.Finding, instead advice.Advice) {
+	for i, f := range findings {
+		if changesCluster(f.Advised()) {
+			findings[i] = f.With(instead)
+			findings[i].Own = advice.Advice{}
 		}
 	}
 }

@@ -39,6 +39,12 @@ func TestNoAdviceLeadsPastAFailedCanary(t *testing.T) {
 		require.Contains(t, text, "has passed its canary, c1")
 		require.NotRegexp(t, changes, text)
 	}
+	require.NotRegexp(t, changes, g.exits(0, "plan", "-i", g.path("c2/inventory.yaml")))
+	require.NotRegexp(t, changes, g.exits(3, "check", "-i", g.path("c2/inventory.yaml")))
+	document := g.exits(3, "check", "-i", g.path("c2/inventory.yaml"), "-o", "json")
+	require.Contains(t, document, "has passed its canary, c1")
+	require.NotRegexp(t, changes, document)
+	require.Regexp(t, changes, g.exits(3, "check", "-i", g.path("c1/inventory.yaml")), "the canary itself waits for nothing")
 }
 
 func TestStatusKnowsOfAnExpiredFleet(t *testing.T) {

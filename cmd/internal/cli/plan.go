@@ -6,8 +6,10 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"certbook/actions/evidence"
+	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/report"
 	"certbook/internal/command"
@@ -134,14 +136,27 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 			return err
 		}
 	}
-	l.printLacking(rep)
-	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) && len(l.Lacks(rep.Result)) < 2 { // A second warning says what to do instead.
-		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, next)
+	if reason := l.whyPlanWaits(rep); reason != "" && opt.out == "" {
+		printDifferences(std, nil, []string{reason})
+	} else {
+		l.printLacking(rep)
+		if opt.output == "text" && rep.HasStep(engine.StatusPlanned) && len(l.Lacks(rep.Result)) < 2 { // A second warning says what to do instead.
+			fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, next)
+		}
 	}
 	if detailed && (rep.HasStep(engine.StatusPlanned) || rep.Attention) {
 		return cmp.Or(l.outcome(now), error(&exitError{code: 3}))
 	}
 	return l.outcome(now)
+}
+
+// whyPlanWaits returns what to say instead of a command that would lead past a failed canary, or "".
+func (l job) whyPlanWaits(rep result) string {
+	repairs := advice.Run(rep.Origin.Invocation.Identity()).Runs(advice.Recover, advice.Restore)
+	if repairs || !rep.HasStep(engine.StatusPlanned) || !status.CanWait(rep.Report, time.Now()) {
+		return ""
+	}
+	return l.waitsForCanary(rep)
 }
 
 // toApprove returns the plan that is shown, saved and compared with a saved one: what a run does once its gates are

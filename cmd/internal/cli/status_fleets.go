@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -40,14 +41,7 @@ func printExpiredFleets(std streams, list []expiredFleet) {
 // waitForCanaries takes the commands from the status that would lead past a failed canary. It reports whether any
 // cluster waits for one.
 func waitForCanaries(list []status.Cluster, fleets []standalone.Known, now time.Time) (waits bool) {
-	reasons := map[string]string{} // by inventory
-	for _, known := range fleets {
-		for _, row := range known.Status.Clusters {
-			if reason := known.Status.WaitsForCanary(row); reason != "" {
-				reasons[resolved(row.Inventory)] = reason
-			}
-		}
-	}
+	reasons := reasonsToWait(fleets)
 	for i, c := range list {
 		if reason := reasons[resolved(c.Inventory)]; reason != "" {
 			list[i].Wait(reason, now)
@@ -55,6 +49,25 @@ func waitForCanaries(list []status.Cluster, fleets []standalone.Known, now time.
 		}
 	}
 	return waits
+}
+
+// reasonsToWait returns by inventory what to say about the clusters that wait for a failed canary.
+func reasonsToWait(fleets []standalone.Known) map[string]string {
+	reasons := map[string]string{}
+	for _, known := range fleets {
+		for _, row := range known.Status.Clusters {
+			if reason := known.Status.WaitsForCanary(row); reason != "" {
+				reasons[resolved(row.Inventory)] = reason
+			}
+		}
+	}
+	return reasons
+}
+
+// waitsForCanary says so if the cluster of a result waits for a failed canary. Otherwise it returns "".
+func (l job) waitsForCanary(rep result) string {
+	fleets := standalone.KnownFleets(cmp.Or(runDirOfFleet(l.runDir), l.runDir))
+	return reasonsToWait(fleets)[resolved(rep.Origin.Invocation.Inventory)]
 }
 
 // runDirOfFleet returns the run directory in which a fleet has given one of its clusters this one, or "".
