@@ -47,6 +47,24 @@ func TestNoTimerIsSuggestedWithATicket(t *testing.T) {
 	assert.NotContains(t, site.textWithoutTimer(), "install-timer")
 }
 
+// Releases up to 0.15.0 have stored the logins of the examples in the status.
+func TestStoredLoginIsNotShown(t *testing.T) {
+	site := newCheckout(t)
+	renewal := site.renewalWithHook()
+	renewal.Set = []string{"haproxy_login=ops:hunter2"}
+	site.save(site.remembering(300, recordOf().With(renewal)))
+	c := site.status()
+	c.memory.Site.Procedures[0].Set = renewal.Set
+	c.load = func(_ string, s procedure.Settings) (procedure.Outline, error) {
+		if s.Set != nil {
+			return procedure.Outline{}, os.ErrNotExist
+		}
+		return procedure.Outline{}, nil
+	}
+	assert.Contains(t, c.timerAdvice(display.English), "haproxy_login=REDACTED")
+	assert.NotContains(t, c.timerAdvice(display.English), "hunter2")
+}
+
 func TestPersonGetsBothCommandsAndAScriptTheFirst(t *testing.T) {
 	site := newCheckout(t)
 	site.save(site.remembering(20, recordOf().With(site.renewalWithHook())))

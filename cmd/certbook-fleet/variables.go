@@ -33,7 +33,7 @@ func checkVariables(set []string) error {
 	return nil
 }
 
-// checkNewVariables is [checkVariables] for a new rollout or schedule. Those that Temporal already has may set a webhook.
+// checkNewVariables is [checkVariables] for a new rollout or schedule. Those that Temporal already has may set a webhook or a login.
 func checkNewVariables(set []string) error {
 	for _, flag := range set {
 		if name, _, _ := strings.Cut(flag, "="); setflag.IsPassword(flag) {

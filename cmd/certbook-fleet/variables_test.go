@@ -24,11 +24,15 @@ func TestWorkerAcceptsOnlyPlainValuesOfAllowedVariables(t *testing.T) {
 	}
 }
 
-func TestOnlyANewRolloutRefusesAWebhook(t *testing.T) {
-	set := []string{"webhook=https://chat.example.net/T0KEN"}
-	_, err := order{Playbook: defaultPlaybook, Set: set}.load("fleet.yaml")
-	assert.ErrorContains(t, err, "--set webhook looks like a secret")
-	assert.NoError(t, (&site{variables: []string{"webhook"}}).acceptVariables(set))
+func TestOnlyANewRolloutRefusesThePasswordsOfTheExamples(t *testing.T) {
+	for name, value := range map[string]string{
+		"webhook": "https://chat.example.net/T0KEN", "haproxy_login": "ops:hunter2", "servicenow_login": "ops:hunter2",
+	} {
+		set := []string{name + "=" + value}
+		_, err := order{Playbook: defaultPlaybook, Set: set}.load("fleet.yaml")
+		assert.ErrorContains(t, err, "--set "+name+" looks like a secret")
+		assert.NoError(t, (&site{variables: []string{name}}).acceptVariables(set))
+	}
 }
 
 func TestSuggestedStartHasNoPasswords(t *testing.T) {

@@ -191,6 +191,6 @@ func (c Comparison) outdated() []string {
 			list = append(list, d.source)
 		}
 	}
-	list = append(list, advice.Redacted(without(c.Today.Parts(), c.Old.Parts()...))...)
-	return slices.Compact(slices.Sorted(slices.Values(list)))
+	list = append(list, without(c.Today.Parts(), c.Old.Parts()...)...)
+	return slices.Compact(slices.Sorted(slices.Values(advice.Redacted(list))))
 }

@@ -22,11 +22,20 @@ func AddPassword(assignment string) { passwords.Store(assignment, true) }
 
 // IsPassword reports whether the value of an assignment is a password because of its use.
 func IsPassword(assignment string) bool {
-	if value, isWebhook := strings.CutPrefix(assignment, Webhook+"="); isWebhook && strings.Contains(value, "://") {
-		return true // No documents are needed to tell.
-	}
 	_, found := passwords.Load(assignment)
-	return found
+	return found || isOfExample(assignment)
+}
+
+// isOfExample reports whether an assignment has a password of the shipped examples. Their names tell that where there
+// are no documents: in the stored status of an earlier release, and before Temporal gets a rollout.
+func isOfExample(assignment string) bool {
+	switch name, value, _ := strings.Cut(assignment, "="); name {
+	case Webhook:
+		return strings.Contains(value, "://")
+	case "haproxy_login", "servicenow_login":
+		return strings.Contains(value, ":") && !strings.Contains(value, "${")
+	}
+	return false
 }
 
 // IsPlaceholder reports whether a value only says that there is no password, or that it is not known.

@@ -33,3 +33,13 @@ func TestOnlyAMarkInTheValueMakesAnAssignmentUnusable(t *testing.T) {
 		assert.Equal(t, want, setflag.IsRedacted(assignment), assignment)
 	}
 }
+
+func TestLoginOfAnExampleNeedsNoDocuments(t *testing.T) {
+	for assignment, want := range map[string]string{
+		"haproxy_login=ops:hunter2":        "haproxy_login=REDACTED",
+		"haproxy_login=ops:${vars.lb_pin}": "haproxy_login=ops:${vars.lb_pin}",
+		"jump_login=ops@jump:22":           "jump_login=ops@jump:22",
+	} {
+		assert.Equal(t, want, setflag.Shown(assignment))
+	}
+}
