@@ -175,8 +175,8 @@ func TestWhenATimerLeavesEtcdAlone(t *testing.T) {
 
 	fleet := filepath.Join(s.Dir, "fleet.yaml")
 	nodetest.Put(t, fleet, "{version: 1, retries: 0, clusters: [{name: ours, inventory: "+s.Inventory+"}]}", 0o600)
-	code, stdout, stderr := clitest.Certbook(t, "fleet", "run", fleet, "--unattended", "--run-dir", t.TempDir())
-	require.Equal(t, 3, code, stdout+stderr)
+	// A rollout starts its own program again for each cluster, so it cannot run inside the test's process.
+	require.Equal(t, 3, clitest.Start(t, "fleet", "run", fleet, "--unattended", "--run-dir", t.TempDir()).Ends(t))
 	require.Equal(t, before, s.KubernetesFiles())
 
 	s.ends(0, "run", "external-etcd", "--unattended") // It is the second timer of a site.
