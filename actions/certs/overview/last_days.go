@@ -33,7 +33,7 @@ func LastDays(now time.Time, lastKnown func() []HostCheck, reports ...*engine.Re
 		for _, h := range slices.Concat(found.Hosts, found.leftOutHosts()) {
 			if h.Expiry != nil && !slices.Contains(read, h.Host) {
 				read, all.Hosts = append(read, h.Host), append(all.Hosts, h)
-				add(h.Host, h.inLastDays(rep.Steps[h.Host], now))
+				add(h.Host, h.inLastDays(now))
 			}
 		}
 	}
@@ -43,7 +43,7 @@ func LastDays(now time.Time, lastKnown func() []HostCheck, reports ...*engine.Re
 	if unread := slices.Concat(all.uncheckedWorkers(), all.uncheckedEtcdHosts()); len(unread) > 0 {
 		for _, h := range lastKnown() {
 			if h.Expiry != nil && slices.Contains(unread, h.Host) && !slices.Contains(read, h.Host) {
-				add(h.Host, h.agedUntil(now).inLastDays(nil, now))
+				add(h.Host, h.agedUntil(now).inLastDays(now))
 			}
 		}
 	}
@@ -56,11 +56,12 @@ func LastDays(now time.Time, lastKnown func() []HostCheck, reports ...*engine.Re
 }
 
 // inLastDays returns the names of the host's certificates that are in their last days, on disk or at a port.
-func (h HostCheck) inLastDays(steps []*engine.StepReport, now time.Time) (names []string) {
+func (h HostCheck) inLastDays(now time.Time) (names []string) {
 	var fingerprints []string
-	for _, c := range h.asServed().InLastDays(now) {
+	for _, c := range h.asUsed().InLastDays(now) {
 		isCopyOfCA := c.IsCA && slices.Contains(fingerprints, c.SHA256)
-		if !isCopyOfCA && !wasProlonged(c, steps) {
+		isLeftToOwnTimer := h.FilesOnly && !endsWithin(c.NotAfter, h.overdueWithin(), now)
+		if !isCopyOfCA && !isLeftToOwnTimer {
 			names, fingerprints = append(names, c.Name), append(fingerprints, c.SHA256)
 		}
 	}
@@ -82,42 +83,37 @@ func (h HostCheck) agedUntil(now time.Time) HostCheck {
 	return HostCheck{Host: h.Host, Expiry: &aged}
 }
 
-// asServed returns the host's certificates, with the end of the predecessor where a port still serves that.
-func (h HostCheck) asServed() certs.Expiry {
-	served := *h.Expiry
-	served.Certificates = slices.Clone(served.Certificates)
+// asUsed returns the host's certificates, with the end of the predecessor where a port still serves that.
+func (h HostCheck) asUsed() certs.Expiry {
+	used := *h.Expiry
+	used.Certificates = slices.Clone(used.Certificates)
 	for _, use := range h.Uses {
-		for i, c := range served.Certificates {
-			if c.Path == use.Path && use.NotAfter != "" {
-				served.Certificates[i].Due, served.Certificates[i].NotAfter = true, min(c.NotAfter, use.NotAfter)
+		for i, c := range used.Certificates {
+			isUsedHere := c.Path == use.Path && !c.IsCA // A kubeconfig has a second row, for its CA.
+			if isUsedHere && use.NotAfter != "" {
+				used.Certificates[i].Due, used.Certificates[i].NotAfter = true, min(c.NotAfter, use.NotAfter)
 			}
 		}
 	}
-	return served
+	return used
 }
 
-// wasProlonged reports whether some steps have replaced a certificate by one that ends later. One that is only valid
-// for a week is always due, and a timer that renews it every night does all that it should.
-func wasProlonged(c certs.Certificate, steps []*engine.StepReport) bool {
-	isPredecessor := func(old certs.Certificate) bool {
-		return old.Name == c.Name && old.NotAfter != "" && old.NotAfter < c.NotAfter
-	}
-	for _, step := range steps {
-		if earlier, ok := step.Outputs.(certs.Expiry); ok && slices.ContainsFunc(earlier.Certificates, isPredecessor) {
-			return !c.IsCA && c.State == string(kube.Due)
-		}
-	}
-	return false
+// nextNight is the time within which a nightly timer has surely had its turn.
+const nextNight = 36 * time.Hour
+
+// overdueWithin returns how long before its end a certificate is in its last days on a master that the run does not work
+// on. That master may have a timer of its own, which gets a night to act first, or less if certificates are due for less.
+func (h HostCheck) overdueWithin() time.Duration {
+	before, _ := schema.ParseDuration(h.Expiry.DueWithin) // The action has written it.
+	return min(kube.LastDays, max(before.Std()-nextNight, before.Std()/4))
 }
 
 // servedInLastDays returns the names of the certificates in their last days that a master serves whose files were not read.
 func (o Overview) servedInLastDays(node string, now time.Time) (names []string) {
 	for _, h := range o.Hosts {
-		before, _ := schema.ParseDuration(h.Expiry.DueWithin) // The action has written it.
-		dueWithin := before.Std() - before.Std()/4            // The master may have a timer of its own, which gets some time to act first.
 		for _, master := range h.Cluster.Masters {
 			for _, served := range master.Served {
-				if master.Node == node && endsWithin(served.NotAfter, min(dueWithin, kube.LastDays), now) {
+				if master.Node == node && endsWithin(served.NotAfter, h.overdueWithin(), now) {
 					names = append(names, served.Name)
 				}
 			}

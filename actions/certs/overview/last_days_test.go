@@ -73,9 +73,23 @@ func TestKubeletOfAWorkerHasNoLastDays(t *testing.T) {
 	require.Empty(t, LastDays(tonight, nil, readOnM1(worker)))
 }
 
-func TestShortLivedCertificateHasNoLastDaysWhileItIsProlonged(t *testing.T) {
-	require.Empty(t, LastDays(tonight, nil, readOnM1(apiServerIn(6, kube.Due), apiServerIn(7, kube.Due))))
-	require.NotEmpty(t, LastDays(tonight, nil, readOnM1(apiServerIn(6, kube.Due), apiServerIn(6, kube.Due))))
+func TestCertificateThatIsDueAgainAfterItsRenewalHasLastDays(t *testing.T) {
+	require.NotEmpty(t, LastDays(tonight, nil, readOnM1(apiServerIn(1, kube.Due), apiServerIn(2, kube.Due))))
+}
+
+func TestTimerOfAnotherMasterGetsANightToRenew(t *testing.T) {
+	for days, fails := range map[int]bool{2: false, 1: true} {
+		own, other := apiServerIn(10, kube.OK), apiServerIn(days, kube.Due)
+		own.DueWithin, other.DueWithin = "3d", "3d"
+
+		m2 := trust.Master{Node: "m2", Served: []trust.Served{{Name: "apiserver", NotAfter: inDays(days)}}}
+		alone := readOnM1(own, certs.Proofs{Cluster: trust.View{Masters: []trust.Master{m2}}})
+		alone.Hosts["m1"].Unchecked = []string{"m2"}
+		require.Equal(t, fails, LastDays(tonight, nil, alone) != "", "without an inventory, with %d days", days)
+
+		limited := &engine.Report{LeftOut: readOnM1(other)}
+		require.Equal(t, fails, LastDays(tonight, nil, limited) != "", "with --limit, with %d days", days)
+	}
 }
 
 func TestLastDaysOfWhatIsOnlySeenAtAPort(t *testing.T) {
