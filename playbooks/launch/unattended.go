@@ -169,7 +169,10 @@ func (j *Job) mayRun(ctx context.Context, plan *engine.Plan, rep *engine.Report)
 	if j.holdsBackKeys(plan, rep) {
 		return Postponed, nil
 	}
-	locks, _ := j.readLocks(ctx, rep.Order) // The run would find out, too, but each try would leave a log.
+	hostsOfRun := plan.HostNames() // The report also has the workers and etcd hosts that were only checked.
+	isOnlyRead := func(name string) bool { return !slices.Contains(hostsOfRun, name) }
+	hosts := slices.DeleteFunc(slices.Clone(rep.Order), isOnlyRead)
+	locks, _ := j.readLocks(ctx, hosts) // The run would find out, too, but each try would leave a log.
 	isOfResumedRun := func(_ string, lock engine.Lock) bool { return j.earlier.includes(lock.Run) }
 	maps.DeleteFunc(locks, isOfResumedRun) // Its host may not have heard yet that it has ended.
 	if err := living(locks); err != nil {
