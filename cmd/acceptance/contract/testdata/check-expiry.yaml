@@ -17,6 +17,12 @@
   with: {homes: ["/srv/home/*"]}
   warns: did you mean "homes"?
 - {name: a home with a tilde, with: {homes: ["~ops"]}, warns: '"~ops" is not an absolute path'}
+- name: the due copy of another user
+  given: mkdir -p home/ops/.kube; cp etc/kubernetes/admin.conf home/ops/.kube/config
+  with: {users: []}
+  warns: /home/ops/.kube/config has a copy of admin.conf that expires
+  then: {with: {users: [ops]}, says: nothing to change}
+- {name: a SAN that is asked for, with: {add_sans: [api.example]}, warns: is not valid for api.example}
 - name: only a site's certificate
   given: cp etc/kubernetes/pki/apiserver.crt srv/site.crt; cp etc/kubernetes/pki/apiserver.key srv/site.key
   with:
