@@ -98,6 +98,8 @@ func (s *stepRun) whyPending(probe *planProbe, onlyReads bool, res Result, err e
 	switch writer, command := s.forecast.ControllerWriter(res.Controller), s.h.forecast.LastCommand(); {
 	case writer != "" && foundNothing:
 		return "checked after step " + writer, writer
+	case failed && s.AskGates && s.step.isBuiltIn():
+		return err.Error(), ""
 	case s.isCertain(err):
 		return "", ""
 	case readPendingFiles && (failed || onlyReads):

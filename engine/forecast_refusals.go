@@ -25,7 +25,7 @@ const overrulingVariable = "restart_anyway"
 // What a run does may depend on what its first plays find. So it looks again before each play, until it has begun to
 // change a host.
 func (x *execution) checkBeforeChanges(ctx context.Context, plays []PlannedPlay) bool {
-	if !plays[0].acts() || x.halted(ctx) || x.places.postponed != "" {
+	if !plays[0].acts() || x.AskGates || x.halted(ctx) || x.places.postponed != "" {
 		return true
 	}
 	names := slices.DeleteFunc(x.plan.HostNames(), func(name string) bool {

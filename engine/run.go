@@ -40,6 +40,11 @@ type Runner struct {
 	// Each of these gates still says why it is closed. A run ignores this field.
 	PassGates bool
 
+	// AskGates makes a plan whose only purpose is to learn whether the user's gates would let a change begin. The hooks
+	// before a change are checked even if nothing would change. A built-in step that fails counts as pending, so that
+	// the plan gets to the gates behind it. It must not be set for a run.
+	AskGates bool
+
 	// Notify sends messages about the end of a run, and returns an event for each. It is called
 	// before the run's last event, so that the log has them. It may be nil.
 	Notify func(ctx context.Context, rep *Report) []Event

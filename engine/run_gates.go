@@ -154,7 +154,7 @@ func (s *stepRun) withDueWork(ctx context.Context, res Result) Result {
 		mayChange := later.play == s.play && later.step.bound(s.h.name).effect == Changes
 		return mayChange && (f.check(ctx, later) != nil || len(f.result(later).changes) > 0)
 	}
-	if slices.ContainsFunc(f.later, wouldChange) {
+	if s.AskGates || slices.ContainsFunc(f.later, wouldChange) {
 		res.Due = s.plan.Run.Started
 	}
 	return res

@@ -111,6 +111,7 @@ func (o *opener) before(c placeChange) Result {
 	c.Node, c.Kubeadm, c.Stage, c.Down = o.Node, o.Kubeadm, o.Stage, o.Down
 	isRollback := s.undoes != ""
 	c.Emergency = o.Emergency || isRollback || s.changeAt(s.h.name, s.step.placed.BeforeRun).Emergency
+	c.Changing = c.Changing || s.AskGates
 	c.Active = c.Changing && !c.Emergency
 	res := Result{Outputs: c}
 	if skipped := s.step.placed.HoldingUp; c.Changing && c.Emergency && len(skipped) > 0 {
@@ -123,6 +124,18 @@ func (o *opener) before(c placeChange) Result {
 		res.Postponed = s.places.closed
 	}
 	return res
+}
+
+// IsEmergency reports whether the playbook has found that no hook may hold it up, as when the cluster is down.
+func (rep *Report) IsEmergency() bool {
+	for _, steps := range rep.Steps {
+		for _, step := range steps {
+			if change, _ := step.Outputs.(placeChange); change.Emergency {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // changeAt returns the output of an opener on a host. It is the zero value if that step has not run there.

@@ -12,7 +12,6 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
-	"certbook/engine/report"
 	"certbook/playbooks/internal/monitoring"
 	"certbook/schema"
 	"certbook/schema/advice"
@@ -83,20 +82,12 @@ func (j *Job) hasStoppedEtcdRun() bool {
 
 // runEtcd does what a timer of external-etcd would do. The result is nil if that is left to a person.
 func (j *Job) runEtcd(ctx context.Context, run advice.Advice, dryRun *engine.Report, ctl Control) (*Result, error) {
-	if len(j.docs.GuardsBesideSteps()) > 0 {
-		look, err := j.check(ctx, forcedRenewal(), Control{Stop: ctl.Stop, Undiagnosed: true})
-		switch {
-		case err != nil || look.Outcome == Busy || look.Outcome == Interrupted:
-			return look, err
-		case look.hasClosedGate() || look.Outcome == Waiting:
-			return j.holdEtcd(look), nil
-		case j.warnOfUnaskedGates(look):
-			return nil, nil
-		}
-	}
 	etcd, err := j.loadEtcd(ctx, run, dryRun)
 	if err != nil {
 		return nil, err
+	}
+	if mayBegin, r, err := j.askGatesForEtcd(ctx, etcd, ctl); !mayBegin {
+		return r, err
 	}
 	r, _, err := etcd.runIfDue(ctx, ctl)
 	return r, err
@@ -130,40 +121,6 @@ func isShorter(value any, than string) bool {
 	return err == nil && own < other
 }
 
-// A gate beside a step of the renewal has no place in external-etcd, but the site means it for every change. So a dry
-// run of the renewal asks that gate.
-
-// forcedRenewal returns the mode of such a dry run. Without force, a gate would be skipped where only etcd is due.
-func forcedRenewal() mode {
-	return mode{dryRun: true, unattended: true, set: map[string]schema.Value{"force": schema.Literal(true, "--unattended")}}
-}
-
-// holdEtcd returns the result of external-etcd if a gate of the renewal is closed.
-func (j *Job) holdEtcd(look *Result) *Result {
-	held := status.Of(look.Report, j.origin.Invocation, time.Now())
-	j.cluster.etcd.found = &held
-	for _, reason := range report.HeldBack(look.Report) {
-		fmt.Fprintf(j.cluster.opt.Notices, "not now: %s\n", display.Line(reason))
-	}
-	if look.Outcome != Waiting {
-		look.Outcome = Postponed
-	}
-	return look
-}
-
-// warnOfUnaskedGates reports whether a gate beside a step has not answered in a dry run, as when it needs a request first.
-func (j *Job) warnOfUnaskedGates(look *Result) (found bool) {
-	for _, id := range j.docs.GuardsBesideSteps() {
-		isPending := func(s *engine.StepReport) bool { return s.ID == id.Value && s.Gate && s.Status == engine.StatusPending }
-		isReached := func(s *engine.StepReport) bool { return s.ID == id.Value }
-		if look.anyStep(isPending) || look.Err != nil && !look.anyStep(isReached) {
-			j.warn(display.Message("%s: the timer does not renew etcd, because only a renewal can ask the step %s; insert it with %q", id.Pos, id.Value, "at: before_run"))
-			found = true
-		}
-	}
-	return found
-}
-
 // rehearseEtcd returns why a timer could not start external-etcd, given the dry run of its trial.
 func (j *Job) rehearseEtcd(ctx context.Context, trial *Result, ctl Control) error {
 	if !j.startsEtcd() {
@@ -179,7 +136,7 @@ func (j *Job) rehearseEtcd(ctx context.Context, trial *Result, ctl Control) erro
 	if run.IsZero() {
 		return nil
 	}
-	j.warnOfUnaskedGates(trial)
+	j.warnOfGatesBesideSteps(trial)
 	_, err := j.loadEtcd(ctx, run, trial.Report)
 	return err
 }

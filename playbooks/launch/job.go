@@ -43,6 +43,7 @@ type mode struct {
 	dryRun      bool // No step is applied.
 	unattended  bool // A timer or a rollout has started it, so there is nobody to ask.
 	passesGates bool // It is a dry run that goes on behind closed gates.
+	asksGates   bool // It is a dry run that only finds out whether the gates are open; see [engine.Runner.AskGates].
 	addsHosts   bool // It checks some hosts for the report of another run, which speaks of the rest.
 
 	set       map[string]schema.Value // variables that override those of the documents

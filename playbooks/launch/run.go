@@ -132,6 +132,7 @@ func (j *Job) runner(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 		Forks:       o.Forks,
 		Queries:     o.Queries,
 		PassGates:   m.passesGates,
+		AskGates:    m.asksGates,
 		Roots:       rootsOutsideSandbox(j.docs.Inventory),
 		Lock:        j.locking(),
 		Stop:        ctl.Stop,

@@ -1,12 +1,14 @@
 package renewal_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"certbook/actions/node/nodetest"
 	"certbook/cmd/internal/clitest"
@@ -143,6 +145,67 @@ func TestGatesOfTheTimerHoldEtcd(t *testing.T) {
 			require.Contains(t, s.status(0), "nothing needs attention")
 		})
 	}
+}
+
+func TestGatesOfTheMastersHoldEtcd(t *testing.T) {
+	t.Parallel()
+	const freeze = "steps: [{id: freeze, action: postpone, when: vars.frozen, with: {reason: frozen}}]"
+	withoutCAKeys := func(s splitSandbox) { s.remove("m1", "etc/kubernetes/pki/*ca.key") } // The missing key is a finding.
+	withExpiredClient := func(s splitSandbox) { s.expire("m1", "apiserver-etcd-client") }
+	for name, c := range map[string]struct {
+		position     string
+		validFor     time.Duration
+		prepare      func(splitSandbox)
+		closed, open int // These are the exit codes of the timer.
+	}{
+		"before each host":             {position: "at: before_host"},
+		"before the run":               {position: "at: before_run"},
+		"with an external CA":          {position: "at: before_host", prepare: withoutCAKeys, closed: 3, open: 3},
+		"while a CSR waits":            {position: "before: backup_kubernetes", validFor: 20 * nodetest.Day, prepare: withoutCAKeys, closed: 3, open: 3},
+		"while the renewal is refused": {position: "at: before_host", prepare: withExpiredClient, closed: 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSplitSandbox(t, cmp.Or(c.validFor, 300*nodetest.Day))
+			s.leaveDays(20, "m2", "etcd/peer")
+			if c.prepare != nil {
+				c.prepare(s)
+			}
+			overlay := "vars: {frozen: false}, insert: [{" + c.position + ", " + freeze + "}]"
+			before := s.KubernetesFiles()
+			s.setGroups("masters: {hosts: [m1], vars: {frozen: true}}, etcd: {hosts: [m2, m3]}")
+			output := s.timer(c.closed, overlay).output
+			require.False(t, s.lasts("m2", "etcd/peer.crt"))
+			require.Contains(t, output, "not now: frozen")
+			require.Equal(t, before, s.KubernetesFiles())
+
+			s.setGroups("masters: {hosts: [m1]}, etcd: {hosts: [m2, m3]}")
+			s.timer(c.open, overlay)
+			require.True(t, s.lasts("m2", "etcd/peer.crt"))
+		})
+	}
+}
+
+func TestNoGateHoldsEtcdWhileTheAPIIsDown(t *testing.T) {
+	t.Parallel()
+	s := newSplitSandbox(t, -nodetest.Day)
+	n := s.timer(1, "insert: [{at: before_run, steps: [{id: freeze, action: postpone, with: {reason: frozen}}]}]")
+	require.NotContains(t, n.output, "not now")
+	require.Contains(t, n.output, "external-etcd has failed", "it has had its turn, although it cannot lock this cluster")
+}
+
+func TestApprovalMustApplyToTheMembers(t *testing.T) {
+	t.Parallel()
+	approval := func(when string) string {
+		return "insert: [{at: before_host, steps: [{id: ask, action: run-command, with: {argv: [echo, ok], harmless: true}}, " +
+			"{id: approved, action: assert, when: '" + when + `', with: {that: '${steps.ask.stdout contains "ok"}', attention: true, message: no}}]}]`
+	}
+	s := newDueEtcd(t)
+	require.Contains(t, s.timer(3, approval(`"masters" in host.groups`)).output, "its members would skip the step approved")
+	require.False(t, s.lasts("m2", "etcd/peer.crt"))
+
+	s.timer(0, approval(`host.name != "gone"`))
+	require.True(t, s.lasts("m2", "etcd/peer.crt"))
 }
 
 func TestTimerDoesNotRenewEtcdWithoutAGate(t *testing.T) {

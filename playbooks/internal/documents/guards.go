@@ -40,6 +40,14 @@ func (l *Loaded) guards() (guards []schema.Step) {
 	return slices.DeleteFunc(guards, func(step schema.Step) bool { return !isGuard(step) || step.Off != "" })
 }
 
+// Guards returns the ids of all guards of the site.
+func (l *Loaded) Guards() (ids []schema.Text) {
+	for _, guard := range l.guards() {
+		ids = append(ids, guard.ID)
+	}
+	return ids
+}
+
 // GuardsBesideSteps returns the ids of the guards that stand at no hook point of the playbook.
 func (l *Loaded) GuardsBesideSteps() (ids []schema.Text) {
 	for _, guard := range l.guards() {
