@@ -325,6 +325,9 @@ func (r *variableResolver) interpolate(name string, written schema.Value) {
 // decode converts a value to the type that the playbook declares for the variable. If it cannot, the variable
 // becomes invalid.
 func (r *variableResolver) decode(name string, value schema.Value) any {
+	if declared := r.playbook.Vars[name]; value.IsNull() && declared.IsEmptyList() { // Its key has no items below it.
+		return []any{}
+	}
 	var decoder schema.Decoder
 	decoded := decoder.Read(value, r.kindOf(name, value))
 	decoder.Each(func(problem *schema.Diagnostic) {

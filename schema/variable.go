@@ -90,6 +90,11 @@ func (o Variable) Kind() string {
 	return ""
 }
 
+// IsEmptyList reports whether the variable is a list, and has no items by default.
+func (o Variable) IsEmptyList() bool {
+	return o.Kind() == "list" && o.HasDefault() && len(o.Default.Items()) == 0
+}
+
 // Read returns a value like Plain, but in the given kind: if text is expected, 0644 is
 // text. Values of another kind are errors.
 func (d *Decoder) Read(v Value, kind string) any {
