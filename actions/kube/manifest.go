@@ -48,6 +48,7 @@ type Manifest struct {
 
 	probes      map[string]httpProbe // livenessProbe, readinessProbe, startupProbe
 	mounts      process.Mounts       // of the container
+	hostAliases map[string]string    // the IP address of each name in the pod's hostAliases
 	program     string               // of a unit
 	environment []string             // environment files of a unit
 	variables   map[string]string    // environment variables of the unit or the container
@@ -100,7 +101,24 @@ func ParseManifest(file string, data []byte) (Manifest, error) {
 	expandVariables(m.Args, m.variables)
 	m.probes = httpProbes(c)
 	m.HostPaths, m.mounts = hostPathsOf(root), process.MountsOf(root, c)
+	m.hostAliases = hostAliasesOf(root)
 	return m, nil
+}
+
+// hostAliasesOf returns the first IP address of each name that the kubelet adds to the /etc/hosts of a pod.
+func hostAliasesOf(pod *yaml.Node) map[string]string {
+	addresses := map[string]string{}
+	for _, alias := range input.Items(pod, "spec", "hostAliases") {
+		for _, name := range input.Texts(alias, "hostnames") {
+			addresses[name] = cmp.Or(addresses[name], input.Text(alias, "ip"))
+		}
+	}
+	return addresses
+}
+
+// Resolve returns the IP address that the pod's hostAliases give a name, which its host may not know. Any other name stays.
+func (m Manifest) Resolve(name string) string {
+	return cmp.Or(m.hostAliases[strings.ToLower(name)], name)
 }
 
 // hostPathsOf returns the paths that a pod mounts from the host, sorted.

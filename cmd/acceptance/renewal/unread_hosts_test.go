@@ -3,6 +3,7 @@ package renewal_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"certbook/actions/node/nodetest"
@@ -132,4 +133,14 @@ func TestSilentEndpointOfEtcdIsAFinding(t *testing.T) {
 	require.Contains(t, s.status(3), silent)
 	require.Contains(t, s.ends(3, "repair", "--yes"), "start etcd at 127.0.0.1:1")
 	require.Regexp(t, `restarted.*kube-apiserver`, s.ends(3, "run", "--yes", "--set", "force=true", "--set", "restart_all=true"))
+}
+
+func TestEndpointOfEtcdIsFoundThroughHostAliases(t *testing.T) {
+	t.Parallel()
+	endpoint := strings.Replace(serveEtcd(t, 20*nodetest.Day, oneYear), "127.0.0.1", "etcd-1.invalid", 1)
+	s := newSplitSandbox(t, 300*nodetest.Day, endpoint)
+	manifest := filepath.Join(s.Dir, "m1/etc/kubernetes/manifests/kube-apiserver.yaml")
+	const aliases = "\nspec:\n  hostAliases: [{ip: 127.0.0.1, hostnames: [other.invalid, etcd-1.invalid]}]\n"
+	nodetest.Put(t, manifest, strings.Replace(nodetest.Text(t, manifest), "\nspec:\n", aliases, 1), 0o644)
+	require.Regexp(t, `etcd at 127.0.0.1:\d+ serves a certificate that expires`, s.ends(3, "check"))
 }

@@ -28,21 +28,26 @@ type Answer struct {
 	Err     error // It says why the endpoint has shown no certificate.
 }
 
-// Of returns host:port of each endpoint that the host's API server reaches with TLS. A stacked etcd has none.
+// Of returns host:port of each endpoint that the host's API server reaches with TLS. A stacked etcd has none. A name from
+// the hostAliases of that server is replaced with its IP address, because the handshakes are made outside its pod.
 func Of(p engine.Probe, layout kube.Layout) (addresses []string) {
 	if !layout.Etcd.External {
 		return nil
 	}
+	api, _ := layout.Pods.Component(kube.APIServer)
 	for _, endpoint := range layout.Etcd.Endpoints {
 		u, err := url.Parse(endpoint)
-		if err != nil || u.Scheme != "https" || u.Port() == "" || slices.Contains(addresses, u.Host) {
+		if err != nil || u.Scheme != "https" || u.Port() == "" {
 			continue
 		}
+		host := api.Resolve(u.Hostname())
 		// A host that is only a directory is not in the network of its cluster.
-		if kubeapi.Simulated(p) && !net.ParseIP(u.Hostname()).IsLoopback() {
+		if kubeapi.Simulated(p) && !net.ParseIP(host).IsLoopback() {
 			continue
 		}
-		addresses = append(addresses, u.Host)
+		if address := net.JoinHostPort(host, u.Port()); !slices.Contains(addresses, address) {
+			addresses = append(addresses, address)
+		}
 	}
 	return addresses
 }
