@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"testing"
 
+	"certbook/cmd/internal/clitest"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -45,6 +47,14 @@ func TestNoAdviceLeadsPastAFailedCanary(t *testing.T) {
 	require.Contains(t, document, "has passed its canary, c1")
 	require.NotRegexp(t, changes, document)
 	require.Regexp(t, changes, g.exits(3, "check", "-i", g.path("c1/inventory.yaml")), "the canary itself waits for nothing")
+
+	saving := clitest.Prepare(t, "plan", "-i", g.path("c2/inventory.yaml"), "--out", g.path("plan.json"), "--run-dir", g.path("runs"))
+	saving.Env = append(os.Environ(), "CERTBOOK_SANDBOX="+g.dir)
+	saving.Starts(t)
+	require.Zero(t, saving.Ends(t))
+	require.NotRegexp(t, changes, saving.Out.String()+saving.Errors.String())
+	require.Contains(t, saving.Errors.String(), "has passed its canary, c1")
+	require.FileExists(t, g.path("plan.json"))
 }
 
 func TestStatusKnowsOfAnExpiredFleet(t *testing.T) {

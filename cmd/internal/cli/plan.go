@@ -132,13 +132,16 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 	}
 	if opt.out != "" {
 		next = std.onThisMachine("run", opt.out)
-		if err := l.savePlan(rep, next); err != nil {
+		if err := l.savePlan(rep); err != nil {
 			return err
 		}
 	}
-	if reason := l.whyPlanWaits(rep); reason != "" && opt.out == "" {
+	if reason := l.whyPlanWaits(rep); reason != "" {
 		printDifferences(std, nil, []string{reason})
 	} else {
+		if opt.out != "" {
+			fmt.Fprintf(std.err, "saved; to make exactly these changes: %s\n", next)
+		}
 		l.printLacking(rep)
 		if opt.output == "text" && rep.HasStep(engine.StatusPlanned) && len(l.Lacks(rep.Result)) < 2 { // A second warning says what to do instead.
 			fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, next)

@@ -10,7 +10,6 @@ import (
 
 	"certbook/engine/history"
 	"certbook/engine/saved"
-	"certbook/internal/command"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
@@ -24,8 +23,8 @@ func (l job) planOf(rep result) *saved.Plan {
 	return saved.New(rep.Report, version(), rep.Origin.Documents, l.settings.Queries).With(l.settings.Set, overlays)
 }
 
-// savePlan saves a plan in the file of --out, and prints the command that runs it.
-func (l job) savePlan(rep result, next command.Line) error {
+// savePlan saves a plan in the file of --out.
+func (l job) savePlan(rep result) error {
 	var text bytes.Buffer
 	err := l.planOf(rep).Write(&text)
 	if err == nil {
@@ -34,7 +33,6 @@ func (l job) savePlan(rep result, next command.Line) error {
 	if err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	fmt.Fprintf(l.prompts.std.err, "saved; to make exactly these changes: %s\n", next)
 	return nil
 }
 
