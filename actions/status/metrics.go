@@ -65,12 +65,7 @@ func (c Cluster) familiesOfHosts() []metrics.Family {
 		host := &found.Hosts[max(0, slices.IndexFunc(found.Hosts, hasStoppedThere))]
 		host.Findings = append(slices.Clip(host.Findings), engine.Finding{Code: codes.RunUnfinished})
 	}
-	families := overview.Metrics(found)
-	checked := slices.IndexFunc(families, func(f metrics.Family) bool { return f.Name == "certbook_host_checked" })
-	for _, host := range skipped {
-		families[checked].Set(0, "host", host)
-	}
-	return families
+	return overview.Metrics(found, skipped...)
 }
 
 func number(b bool) float64 {

@@ -19,7 +19,8 @@ import (
 func Prometheus(w io.Writer, o Overview) error { return metrics.Write(w, Metrics(o)...) }
 
 // Metrics returns the metrics that [Prometheus] writes.
-func Metrics(o Overview) []metrics.Family {
+// skipped names further hosts that were not checked.
+func Metrics(o Overview, skipped ...string) []metrics.Family {
 	before := metrics.Family{Name: "x509_cert_not_before", Help: "Start of the certificate's validity, in Unix time."}
 	after := metrics.Family{Name: "x509_cert_not_after", Help: "End of the certificate's validity, in Unix time."}
 	expired := metrics.Family{Name: "x509_cert_expired", Help: "Whether the certificate has expired."}
@@ -32,7 +33,13 @@ func Metrics(o Overview) []metrics.Family {
 	verdict.Set(float64(slices.Index(verdicts, o.verdictOfCluster())))
 	masters := metrics.Family{Name: "certbook_unchecked_masters", Help: "Masters of the cluster whose files were not checked."}
 	masters.Set(float64(len(o.Unchecked())))
-	for _, h := range slices.Concat(o.Hosts, o.leftOutHosts()) {
+	hosts := slices.Concat(o.Hosts, o.leftOutHosts())
+	for _, name := range slices.Concat(skipped, o.uncheckedWorkers(), o.uncheckedEtcdHosts()) {
+		if !slices.ContainsFunc(hosts, func(h HostCheck) bool { return h.Host == name }) {
+			hosts = append(hosts, HostCheck{Host: name})
+		}
+	}
+	for _, h := range hosts {
 		checked.Set(number(h.Error == "" && h.Expiry != nil), "host", h.Host)
 		if h.Expiry == nil {
 			continue

@@ -84,10 +84,11 @@ func TestUnreadHostIsANoteUntilItIsDue(t *testing.T) {
 	for range 2 {
 		metrics := s.night(0)
 		require.Regexp(t, fineMetrics, metrics)
-		require.NotRegexp(t, `(?m)^certbook_host_checked\S* 0$`, metrics)
+		require.Regexp(t, `(?m)^certbook_host_checked\{host="m2"\S* 0$`, metrics)
 	}
-	s.night(0, "--limit", "!etcd") // A limit does not make the status forget the dates.
+	require.NotContains(t, s.night(0, "--limit", "!etcd"), `host="m2"`) // A limit does not make the status forget the dates.
 	require.Contains(t, s.ends(0, "check"), "etcd hosts, not checked: m2")
+	require.Contains(t, s.ends(0, "check", "-o", "prometheus"), `certbook_host_checked{host="m2"`)
 	s.status(0)
 
 	const due = "cannot check m2, whose certificates are due"
