@@ -68,7 +68,8 @@ func fire(t *testing.T, n cluster.Node) {
 // time changes the cluster. The next time they find nothing to do and leave nothing behind.
 func TestTimers(t *testing.T) {
 	reset(t)
-	require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))
+	// With less than ten days left, the first timer would rightly fail for the two masters that it leaves unrenewed.
+	require.NoError(t, lab.Expire(t.Context(), 20*24*time.Hour, lab.Nodes...))
 	before := serials(t)
 	for _, n := range lab.Nodes {
 		installCertbook(t, n)
