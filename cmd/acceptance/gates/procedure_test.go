@@ -131,7 +131,7 @@ func TestForgottenOverlayKeepsItsPrecedence(t *testing.T) {
 	r.write("gate.yaml", `{version: 1, vars: {frozen: false}, insert: [{at: before_run, steps: [
   {id: hold, action: postpone, when: vars.frozen, with: {reason: freeze}}]}]}`)
 	r.write("prod.yaml", `{version: 1, vars: {frozen: true}}`)
-	r.says(0, ours+" --yes -f gate.yaml -f prod.yaml --set text=b")
+	r.says(3, ours+" --yes -f gate.yaml -f prod.yaml --set text=b")
 	require.Regexp(t, `to run with those steps: .* -f \S+gate.yaml -f \S+prod.yaml`, r.says(0, "plan ours.yaml -i canary.yaml -f gate.yaml --set text=b"))
 }
 

@@ -80,7 +80,7 @@ func TestAdviceAfterAnUndoneCanaryIsForTheWholeFleet(t *testing.T) {
 	s.says(0, "rollback --yes --run-dir runs/fleets/fleet/clusters/canary "+runID.FindString(said))
 
 	plan := s.says(0, "fleet plan fleet.yaml ours.yaml")
-	require.Regexp(t, `certbook fleet run fleet.yaml \S+ours.yaml -f \S+hook.yaml`, plan)
+	require.Regexp(t, `continue: certbook fleet run \S+fleet.yaml \S+ours.yaml --overlay \S+hook.yaml`, plan)
 	require.NotContains(t, plan, "--limit")
 }
 
