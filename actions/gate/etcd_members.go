@@ -71,6 +71,7 @@ func (g *gate) reportMembers(ctx context.Context, p engine.Probe) {
 		g.out.Healthy++
 	}
 	if g.isClosedByMembers(ctx, p) {
+		g.lacksOnlyMembers = v.Problem != "" && len(g.problems) == 0
 		g.problems = append(g.problems, missingMembers(v)...)
 	} else {
 		g.warnings = append(g.warnings, missingMembers(v)...)

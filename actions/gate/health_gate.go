@@ -141,7 +141,7 @@ func (a *HealthGate) refuse(ctx context.Context, p engine.Probe, members, server
 	fix := display.Message("fix that first; 'certbook check' shows whether certificates are the reason, and what repairs them")
 	sentences := append([]string{problems, fix}, removalsOfMasters(ctx, p, members, servers)...)
 	err := errors.New(strings.Join(sentences, "; "))
-	if members.verdict.Problem != "" && len(servers.problems) == 0 {
+	if members.lacksOnlyMembers && len(servers.problems) == 0 {
 		err = startinputs.WithWayPastQuorum(p, members.verdict, err)
 	}
 	return a.endLongWait(p, err)
@@ -176,6 +176,8 @@ type gate struct {
 
 	isDown bool     // This host's member of etcd, or its API server, serves nobody.
 	missed []string // The API servers that are not ready, if too few others are left.
+
+	lacksOnlyMembers bool // Only the verdict closes the gate, so restart_anyway would open it.
 }
 
 func (g *gate) problem(format string, args ...any) {
