@@ -67,7 +67,14 @@ func TestExternalEtcd(t *testing.T) {
 	code, stdout, stderr, _ = call(t, "run", "--unattended", "-i", lab.Path("inventory.yaml"), "--set", dueElsewhere, "--run-dir", runDir)
 	requireDone(t, code, stdout+stderr)
 	requireOneMemberAtATime(t)
-	requireRestored(t, before, exchange)
+	requireExternalEtcdRenewed(t, before)
+	requireKeysStayed(t, exchange)
+	for _, n := range lab.Nodes { // The kubelets renew their own client certificates.
+		requireValidForAYear(t, n, "ca.crt", "apiserver.crt", "apiserver-kubelet-client.crt")
+		requireValidForAYear(t, n, "front-proxy-ca.crt", "front-proxy-client.crt")
+	}
+	requireServed(t, nil)
+	requireWorks(t)
 }
 
 // TestExternalEtcdExpired restores three masters and three members of etcd, whose certificates have all expired, and
