@@ -288,7 +288,7 @@ func TestTrapKubeletServing(t *testing.T) {
 		const stoppedKubelet = "#!/bin/sh\nprintf 'LoadState=loaded\\nActiveState=inactive\\nMainPID=0\\n'\n"
 		require.NoError(t, os.WriteFile(m.Tree.Path("/usr/local/bin/systemctl"), []byte(stoppedKubelet), 0o755))
 		require.NoError(t, os.WriteFile(m.Tree.Path("/usr/local/bin/ctr"), []byte("#!/bin/sh\n"), 0o755))
-		_, out, stderr := clitest.Certbook(t, append([]string{"plan", "renew", "-o", "json"}, m.Flags...)...)
+		_, out, stderr := planOnRealRoots(t, append([]string{"plan", "renew", "-o", "json"}, m.Flags...)...)
 		var plan report.Document
 		require.NoError(t, json.Unmarshal([]byte(out), &plan), stderr)
 		var asked []string
@@ -298,7 +298,7 @@ func TestTrapKubeletServing(t *testing.T) {
 			}
 		}
 		require.Subset(t, asked, []string{"health-gate"}, out)
-		_, out, stderr = clitest.Certbook(t, append([]string{"plan", "recover"}, m.Flags...)...)
+		_, out, stderr = planOnRealRoots(t, append([]string{"plan", "recover"}, m.Flags...)...)
 		require.Contains(t, out+stderr, "the control plane still works with the certificates that have not expired; use 'certbook run renew -")
 	})
 }

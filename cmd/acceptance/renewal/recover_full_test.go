@@ -3,6 +3,8 @@
 package renewal_test
 
 import (
+	"regexp"
+	"strings"
 	"testing"
 
 	"certbook/cmd/internal/clitest"
@@ -10,13 +12,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// planOnRealRoots calls a plan, and repeats it with the IDs that declare its root directories to be real hosts.
+func planOnRealRoots(t *testing.T, args ...string) (code int, stdout, stderr string) {
+	t.Helper()
+	code, stdout, stderr = clitest.Certbook(t, args...)
+	ids := regexp.MustCompile(`root-[0-9a-f]{16}`).FindAllString(stdout+stderr, -1)
+	if len(ids) == 0 {
+		return code, stdout, stderr
+	}
+	return clitest.Certbook(t, append(args, "--set", "restart_anyway=["+strings.Join(ids, ", ")+"]")...)
+}
+
 // TestRecoverExplainsItsLimits checks that recover only runs if expired certificates keep the control plane down.
 func TestRecoverExplainsItsLimits(t *testing.T) {
 	t.Parallel()
 	inventory, ends := threeMasters(t)
 	plan := func() string {
 		args := append([]string{"plan", "recover", "-i", inventory}, clitest.Overlay(t, "- {id: preflight, off: these are no machines}\n")...)
-		code, out, stderr := clitest.Certbook(t, args...)
+		code, out, stderr := planOnRealRoots(t, args...)
 		require.Equal(t, 1, code, out)
 		return stderr
 	}
