@@ -108,6 +108,8 @@ func (c Cluster) title(about string, ran bool) string {
 	switch hasFailed := about == notify.Failed; {
 	case hasFailed && found.Urgency() == certs.Urgent:
 		return found.Sentence()
+	case hasFailed && !c.reportsFailure() && len(c.Postponed) > 0:
+		return "work was postponed, and " + c.LastDays
 	case hasFailed && !c.reportsFailure():
 		return c.LastDays
 	case hasFailed && c.hasEtcdFailed():
@@ -139,7 +141,7 @@ func (c Cluster) details(title string) string {
 	if more := len(failures) - most; more > 0 {
 		line("and %s more", display.Count(more, "line"))
 	}
-	if c.LastDays != "" && c.LastDays != title {
+	if c.LastDays != "" && !strings.HasSuffix(title, c.LastDays) {
 		line("%s", c.LastDays)
 	}
 	if found, _ := c.current(); found.Sentence() != "" && found.Sentence() != title {

@@ -39,7 +39,7 @@ func TestSiteSettingsOnTheSandbox(t *testing.T) {
 	const overdue = "certificates in use on m1, m2, m3 have less than 10d left"
 	require.Contains(t, s.Ends(1, "run", "--unattended", "--try", "-f", held), overdue)
 	for range 2 {
-		require.Contains(t, s.Ends(4, "run", "--unattended", "-f", held, "--notify", notify), overdue)
+		require.Contains(t, s.Ends(4, "run", "--unattended", "-f", held, "--notify", notify), "work was postponed, and "+overdue)
 	}
 	require.Contains(t, nodetest.Text(t, sent), `"critical"`)
 }
