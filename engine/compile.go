@@ -57,6 +57,10 @@ type Compiler struct {
 	// run that has begun, which must not be edited. A run with an Operation always accepts them.
 	AcceptSlips bool
 
+	// IsRepair says that the run brings a broken cluster back. Like a run that has begun, it starts although its steps
+	// have mistakes for which a new run is refused.
+	IsRepair bool
+
 	// Cache lets lint runs share their work; nil for none. A plan that was compiled with it must not be run.
 	Cache *Cache
 

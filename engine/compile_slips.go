@@ -27,12 +27,27 @@ func (b *builder) checkSlips() {
 }
 
 func (b *builder) reportSlip(slip *schema.Diagnostic) {
-	hasBegun := b.AcceptSlips || b.Run.Operation != ""
-	if slip.Minor || hasBegun {
+	if slip.Minor || b.hasBegun() {
 		b.warn(slip.Line())
 		return
 	}
 	b.errs.Add(slip.Pos, "%s", slip.Message).Hint = slip.Hint
+}
+
+// hasBegun reports whether the plan is for a run that resumes or undoes another one.
+func (b *builder) hasBegun() bool { return b.AcceptSlips || b.Run.Operation != "" }
+
+// mustStart reports whether the plan is for a repair, a resume or a rollback. To refuse such a run would leave a
+// cluster down or half done.
+func (b *builder) mustStart() bool { return b.IsRepair || b.hasBegun() }
+
+// refuseNewRun reports a mistake in steps that could run all the same. It is an error, unless the run must start.
+func (b *builder) refuseNewRun(mistake *schema.Diagnostic) {
+	if b.mustStart() {
+		b.warn(mistake.Line())
+		return
+	}
+	b.errs.Add(mistake.Pos, "%s", mistake.Message).Hint = mistake.Hint
 }
 
 // checkEmptyArguments looks at the arguments without a value, which the action never sees. YAML makes one of

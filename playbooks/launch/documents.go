@@ -29,6 +29,7 @@ func (c *Cluster) loadDocuments(ctx context.Context, playbook string) (*document
 		Terse:        o.Terse,
 		Lint:         o.Lint,
 		AcceptSlips:  o.continuesRun,
+		IsRepair:     o.isRepair,
 		Notice:       c.noticeOnce,
 	}
 	if o.Lint && o.LintCache != nil {

@@ -27,6 +27,7 @@ func (l *Loaded) compiler() engine.Compiler {
 		Cache:     l.cache.engineCache(),
 
 		AcceptSlips: l.request.AcceptSlips,
+		IsRepair:    l.isRepair(),
 	}
 }
 

@@ -6,6 +6,11 @@ import (
 	"certbook/schema"
 )
 
+// isRepair reports whether 'certbook repair' starts the run, or its playbook is only for emergencies.
+func (l *Loaded) isRepair() bool {
+	return l.request.IsRepair || l.BasedOn() == "recover" || l.BasedOn() == "rollback"
+}
+
 // SkippedInEmergency returns the ids of the steps that overlays have at before_run and before_host. A run skips them if
 // the control plane is down.
 func (l *Loaded) SkippedInEmergency() (ids []string) {

@@ -25,6 +25,7 @@ type Request struct {
 	Terse        bool // No notice says how the inventory was understood.
 	Lint         bool // The documents are only examined.
 	AcceptSlips  bool // See [engine.Compiler.AcceptSlips].
+	IsRepair     bool // 'certbook repair' starts the run.
 
 	Cache  *Cache                // may be nil
 	Notice func(lines ...string) // prints what the user should know about the documents
