@@ -131,6 +131,11 @@ const (
 // Arguments returns the type of the struct whose fields are the action's arguments.
 func (s Spec) Arguments() reflect.Type { return reflect.TypeOf(argumentsOf(s.New(Workspace{}))).Elem() }
 
+// CanBeGate reports whether a step of the action can hold later steps back, given its arguments as they are written.
+func (s Spec) CanBeGate(with schema.Arguments) bool {
+	return s.Postpones || s.IsGate != nil && s.IsGate(with)
+}
+
 // argumentsOf returns a pointer to the struct whose fields are the arguments of an action.
 func argumentsOf(a Action) any {
 	if p, ok := a.(Parametric); ok {

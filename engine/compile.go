@@ -19,7 +19,8 @@ import (
 // Compiling finds every mistake that can be found without a host, so that none stops a run halfway. It works in
 // this order:
 //
-//  1. The overlays are applied, and their places become ordinary steps (package hooks).
+//  1. The overlays are applied, and their places become ordinary steps (package hooks). A playbook without the place
+//     before_run gets one for the gates (compile_implied_hook_point.go).
 //  2. The variables of every host are evaluated (compile_variables.go).
 //  3. Each play gets its hosts and batches (compile_plays.go).
 //  4. Each step is bound to each host of its play (compile_steps.go). To bind a step means to compile its
@@ -61,6 +62,13 @@ type Compiler struct {
 	// have mistakes for which a new run is refused.
 	IsRepair bool
 
+	// HasNoGates says that the gates of overlays do not apply to the playbook, because it does not change the cluster.
+	HasNoGates bool
+
+	// LostCleanups has the IDs of the cleanups in overlays that cannot run with the playbook. The run then starts no
+	// hook at before_host that may need them.
+	LostCleanups []string
+
 	// Cache lets lint runs share their work; nil for none. A plan that was compiled with it must not be run.
 	Cache *Cache
 
@@ -80,6 +88,7 @@ func (c Compiler) Compile() (*Plan, error) {
 			return nil, err
 		}
 	}
+	playbook, implied := c.withImpliedHookPoint(playbook)
 	missing := hooks.Missing(playbook)
 	playbook, placed, err := hooks.Expand(playbook, c.Registry.actionAtPlace)
 	if err != nil {
@@ -87,7 +96,7 @@ func (c Compiler) Compile() (*Plan, error) {
 	}
 
 	b := newBuilder(c, playbook, placed)
-	if c.Limit != nil || c.Facts != nil { // These change what expressions can read, and the key of the cache ignores them.
+	if c.Limit != nil || c.Facts != nil || implied != nil { // These change what expressions can read, and the key of the cache ignores them.
 		b.Cache = nil
 	}
 	if b.Cache != nil {
@@ -95,14 +104,13 @@ func (c Compiler) Compile() (*Plan, error) {
 		defer release()
 	}
 	b.checkSlips()
-	b.addHosts()
-	b.specs = b.loadSpecs()
-	b.applyLimit()
-	for _, play := range playbook.Plays {
-		b.addPlay(play)
-	}
+	b.addPlays()
 	if b.hasBudgetLeft() { // Otherwise some steps were not compiled, and these checks would report false errors.
 		b.bindExcludedHosts()
+		if implied != nil {
+			b.finishImpliedHookPoint(implied)
+			missing = append(missing, implied.notes...)
+		}
 		b.findGates()
 		b.checkDisabledSteps()
 		b.checkReplacedSteps()
@@ -112,6 +120,16 @@ func (c Compiler) Compile() (*Plan, error) {
 		b.warnOfDoubts()
 	}
 	return b.finish()
+}
+
+// addPlays evaluates the variables of the hosts, and binds the steps of all plays to their hosts.
+func (b *builder) addPlays() {
+	b.addHosts()
+	b.specs = b.loadSpecs()
+	b.applyLimit()
+	for _, play := range b.playbook.Plays {
+		b.addPlay(play)
+	}
 }
 
 // builder is the state of one compilation.
@@ -177,6 +195,8 @@ func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*hooks.
 			loops:     map[string]*PlannedStep{},
 			secrets:   &secret.Set{},
 			outputs:   map[string]bool{},
+
+			lostCleanups: c.LostCleanups,
 		},
 		writtenActions:  c.originalActions(),
 		budget:          language.NewBudget(),

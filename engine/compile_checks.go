@@ -277,10 +277,7 @@ func (b *builder) warnOfMisleadingTexts() {
 // warnOfMissingPlaces warns that some steps of overlays do not run. It is silent for a playbook that changes
 // nothing, because that needs no drain or maintenance window.
 func (b *builder) warnOfMissingPlaces(missing []*schema.Diagnostic) {
-	changesHosts := func(play PlannedPlay) bool {
-		return slices.ContainsFunc(play.Steps, func(step PlannedStep) bool { return step.changesSomeHost() })
-	}
-	if len(missing) == 0 || !slices.ContainsFunc(b.plan.Plays, changesHosts) {
+	if !b.plan.CanChangeHosts() {
 		return
 	}
 	for _, note := range missing {

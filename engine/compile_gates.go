@@ -1,9 +1,10 @@
 package engine
 
 import (
+	"fmt"
 	"slices"
 
-	"certbook/schema/display"
+	"certbook/schema"
 )
 
 // A gate is a step that can say "not yet", such as a maintenance window or a question. This file decides what each
@@ -16,7 +17,13 @@ const (
 	notAGate   guarded = ""
 	restOfPlay guarded = "play"
 	restOfRun  guarded = "run"
+
+	// laterWork is the rest of the run too. The gate stands among the steps that it guards, so it is also asked on a
+	// host that has nothing to do, and only holds work back if there is some.
+	laterWork guarded = "work"
 )
+
+func (g guarded) reachesLaterPlays() bool { return g == restOfRun || g == laterWork }
 
 // findGates tells each gate of the plan what it guards.
 func (b *builder) findGates() {
@@ -39,12 +46,15 @@ func (b *builder) findGates() {
 				changeFollows = changeFollows || step.mayChange()
 			case onlyGatesFollow, step.placed != nil, !step.spec.Postpones: // The last kind stops its host with an error.
 				step.setGuards(restOfRun)
-			default:
+			case step.isBuiltIn():
 				step.setGuards(restOfPlay)
+			default:
+				step.setGuards(laterWork)
 			}
 		}
 	}
 	b.plan.markLookups()
+	b.checkCleanupsBehindGates()
 	b.plan.markSurveys()
 }
 
@@ -124,42 +134,100 @@ func (p *Plan) markSurveys() {
 	}
 }
 
-// GateWarnings names the gates that only guard their own play, although a later play may change their hosts.
-func (p *Plan) GateWarnings() (warnings []string) {
-	for i, play := range p.Plays {
-		for _, gate := range play.Steps {
-			if !gate.spec.Postpones || gate.guarding != restOfPlay || gate.isBuiltIn() {
+// checkCleanupsBehindGates refuses a gate that stands between a command and a later play, which may be the cleanup of
+// that command. In a run that must start, such a gate only guards its own play.
+func (b *builder) checkCleanupsBehindGates() {
+	for i, play := range b.plan.Plays {
+		for j := range play.Steps {
+			gate := &play.Steps[j]
+			onlyWaitsForAnswer := gate.asks() && !gate.spec.Postpones // Whoever answers no can resume the run.
+			if gate.guarding == notAGate || gate.placed != nil || gate.isBuiltIn() || onlyWaitsForAnswer {
 				continue
 			}
-			if later := firstUnguardedPlay(p.Plays[i+1:], play.Hosts()); later != "" {
-				warnings = append(warnings, display.Message("%s: the step %s only guards the rest of the play %q, so the play %q "+
-					"can change the host while it is closed; to guard both, move it to a play of its own before them",
-					gate.pos, gate.ID, play.Name, later))
+			command, hosts := b.plan.commandBefore(i, j)
+			gate.followsCommand = command != ""
+			cleanup := firstPlayThatActs(b.plan.Plays[i+1:], hosts)
+			if cleanup == "" || play.hasOnlyGates() {
+				continue
+			}
+			b.refuseNewRun(&schema.Diagnostic{
+				Pos: gate.pos,
+				Message: fmt.Sprintf("the gate %s would also hold back the play %q, which may be the cleanup of the step %s",
+					gate.ID, cleanup, command),
+				Hint: fmt.Sprintf("move the gate to a play of its own, as in {name: gates, hosts: [%s], steps: [...]}; "+
+					"put that play before the step %s if it needs a cleanup", play.Group, command),
+			})
+			if gate.guarding == laterWork {
+				gate.setGuards(restOfPlay)
 			}
 		}
 	}
-	return warnings
 }
 
-// firstUnguardedPlay returns the first of the plays that can change one of the hosts without passing a gate, or "".
-func firstUnguardedPlay(plays []PlannedPlay, hosts []string) string {
-	for _, play := range plays {
-		if !slices.ContainsFunc(play.Hosts(), func(host string) bool { return slices.Contains(hosts, host) }) {
-			continue
+// commandBefore returns the ID of the user's first command that may leave something behind before a gate is asked, and
+// the hosts of the gate on which any such command runs. The gate is given by the indexes of its play and of itself.
+func (p *Plan) commandBefore(playIndex, gateIndex int) (first string, hosts map[string]bool) {
+	hasCommand := map[string]bool{}
+	hosts = map[string]bool{}
+	for i, play := range p.Plays[:playIndex+1] {
+		steps := play.Steps
+		if i == playIndex {
+			steps = steps[:gateIndex]
 		}
-		for _, step := range play.Steps {
-			if step.spec.Postpones && step.guarding == restOfRun {
-				return ""
+		for _, step := range steps {
+			isLookupOfGate := step.isLookup && (i == playIndex || play.hasOnlyGates())
+			if !step.isCommand() || !step.isUsersAction() || isLookupOfGate {
+				continue
 			}
-			if step.spec.Postpones && step.guarding == restOfPlay {
-				break
+			for _, host := range play.Hosts() {
+				hasCommand[host] = true
 			}
-			if step.Off == "" && step.placed == nil && step.changesSomeHost() {
-				return play.Name
+			for _, host := range p.Plays[playIndex].Hosts() {
+				if hasCommand[host] {
+					hosts[host] = true
+				}
 			}
+			if first == "" && len(hosts) > 0 {
+				first = step.ID
+			}
+		}
+	}
+	return first, hosts
+}
+
+// firstPlayThatActs returns the name of the first of some plays in which a step of the user acts for one of some hosts,
+// or "". The steps in finally do not count, because they run behind a gate that follows a command.
+func firstPlayThatActs(plays []PlannedPlay, hosts map[string]bool) string {
+	for _, play := range plays {
+		hasHost := slices.ContainsFunc(play.Hosts(), func(host string) bool { return hosts[host] })
+		if hasHost && slices.ContainsFunc(play.Steps, func(step PlannedStep) bool { return step.isUsersAction() }) {
+			return play.Name
 		}
 	}
 	return ""
+}
+
+// isUsersAction reports whether the user has written the step into a play, and it does more than ask or wait.
+func (s *PlannedStep) isUsersAction() bool {
+	return !s.isBuiltIn() && s.placed == nil && !s.onlyAsks() && s.spec.Effect != Waits
+}
+
+// onlyAsks reports whether the step leaves nothing behind on any host, as a query or a GET request.
+func (s *PlannedStep) onlyAsks() bool {
+	acts := func(bound *boundStep) bool { return bound.effect != Reads && bound.repeat != RepeatAsks }
+	return s.Off != "" || !slices.ContainsFunc(s.bounds(), acts)
+}
+
+// hasOnlyGates reports whether the play does nothing but ask its gates.
+func (p PlannedPlay) hasOnlyGates() bool {
+	hasGate := false
+	for _, step := range p.Steps {
+		hasGate = hasGate || step.guarding != notAGate
+		if !step.isLookup && !step.onlyAsks() && step.spec.Effect != Waits {
+			return false
+		}
+	}
+	return hasGate
 }
 
 // guardsLaterPlays reports whether the play changes nothing, and has a gate of the user that guards the later plays.

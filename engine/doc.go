@@ -113,7 +113,7 @@
 //
 // A gate is a step that can say "not yet": with [Result].Postponed, which skips the steps that it
 // guards, or with an [AttentionError], which stops its host. The compiler decides what each gate
-// guards: the rest of its play, or the rest of the run (compile_gates.go). Either way the work is
+// guards: the rest of the run, or only of its play (compile_gates.go). Either way the work is
 // held back, and whatever reports on the run reads that from [Report.Holds]. A resumed run finishes
 // a host that is half done, even behind a closed gate. A plan can look behind gates ([Runner.PassGates]).
 //

@@ -21,7 +21,7 @@ import (
 func TestInterruptedLikeUninterrupted(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range int64(seeds() / 3) {
+	for seed := range int64(seeds() / 2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewSource(seed))
 			plays, broken := lawfulPlays(r)
@@ -303,6 +303,7 @@ func compileLawful(t *testing.T, plays string) *engine.Plan {
 	c := compiler(t, plays)
 	c.Registry["file"] = engine.Spec{New: func(engine.Workspace) engine.Action { return &fileAction{} }}
 	c.Registry["shell"] = engine.Spec{New: func(engine.Workspace) engine.Action { return &shellAction{} }, Anywhere: true}
+	c.IsRepair = true // The laws also hold for a playbook that only such a run may have, as with a gate before a cleanup.
 	plan, err := c.Compile()
 	require.NoError(t, err, plays)
 	return plan

@@ -191,7 +191,7 @@ func (k Kind) Durable() bool {
 //     Those that may be secret are left out.
 //   - Digest: this short, salted hash stands for the outputs of a query that are used, but not logged.
 //   - Guards: the step is a gate, or the first step that one holds back. The gate guards the rest of the "play" or of
-//     the "run". If the gate is closed, Message says why, and Until is when it opens; see [Result.Until].
+//     the "run", or any later "work". If the gate is closed, Message says why, and Until is when it opens; see [Result.Until].
 //   - Overlay: an overlay of the user has inserted the step, which has this title, or else this ID. It is empty for
 //     a step that only reads, unless that is in finally.
 //   - Finally: the step in Overlay is one of those that always run at the end.

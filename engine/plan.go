@@ -59,6 +59,8 @@ type Plan struct {
 	outputs  map[string]bool // names that expressions select, including outputs of steps
 	past     earlierAttempts
 
+	lostCleanups []string // see Compiler.LostCleanups
+
 	undonePlan *Plan                   // of a rollback: the plan of the operation, with its results
 	toUndo     map[string][]stepToUndo // and what it has to undo, by host
 
@@ -108,6 +110,8 @@ type PlannedPlay struct {
 
 	place    string // the first place that it declares, or ""
 	runsLast bool   // it has only finally, which runs at the end of each attempt, even after a failure
+
+	isImplied bool // The compiler has added it for the gates; see compile_implied_hook_point.go.
 
 	vars           map[string]PlannedHost // all hosts, with the variables that they have in this play
 	excluded       []string               // hosts that --limit excludes, and that are queried anyway; see compile_limit.go
@@ -167,6 +171,8 @@ type PlannedStep struct {
 	guarding guarded // what it guards, if it is a gate
 	isLookup bool    // It changes nothing, and only gates read its result.
 	isSurvey bool    // It also runs on a host that a gate in an earlier play holds back.
+
+	followsCommand bool // It is a gate, and a command before it may need a cleanup.
 
 	// Most hosts use the bound step in shared, so hosts alone says nothing about a step. Read these
 	// fields with the methods bound and bounds. A step with each has only items.

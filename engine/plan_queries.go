@@ -14,6 +14,16 @@ import (
 // Reads reports whether an expression of the plan may read a variable.
 func (p *Plan) Reads(variable string) bool { return p.readVars[variable] || p.readVars[types.Extra] }
 
+// CanChangeHosts reports whether a step of the plan may change a host.
+func (p *Plan) CanChangeHosts() bool {
+	for step := range p.allSteps {
+		if step.Off == "" && step.changesSomeHost() {
+			return true
+		}
+	}
+	return false
+}
+
 // HostStep is a step on one host, as far as it is known before the run.
 type HostStep struct {
 	Host    string

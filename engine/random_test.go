@@ -25,7 +25,7 @@ func TestRandomRuns(t *testing.T) {
 	reverted, partial, ok, resumed, tolerated := 0, 0, 0, 0, 0
 	for seed := range int64(seeds()) {
 		r := rand.New(rand.NewSource(seed))
-		plays := randomPlays(r)
+		plays := acceptedPlays(t, r)
 		w := newWorld()
 		for _, h := range []string{"m1", "m2", "m3"} {
 			for s := range 12 {
@@ -169,6 +169,17 @@ func (w *world) state(plays string) string {
 		}
 	}
 	return fmt.Sprint(state)
+}
+
+// acceptedPlays returns random plays in which no gate stands between a command and a later play.
+func acceptedPlays(t *testing.T, r *rand.Rand) string {
+	t.Helper()
+	for {
+		plays := randomPlays(r)
+		if _, err := compiler(t, plays).Compile(); err == nil || !strings.Contains(err.Error(), "which may be the cleanup") {
+			return plays
+		}
+	}
 }
 
 // randomPlays returns one to three plays. Every step has its own key, so reverting it

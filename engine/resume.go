@@ -94,6 +94,7 @@ func (p *Plan) Remaining(before Past) *Plan {
 		out.past.addExcludedHosts(&before, play)
 		out.past.leaveOutEndedWork(&before, play)
 	}
+	out.nameLostCleanups(p, &before, p.HostNames())
 	slices.Sort(out.past.finished)
 	for _, key := range decisions.Questions {
 		logged := before.state().step(key.Host, key.Step)

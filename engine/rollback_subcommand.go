@@ -74,6 +74,9 @@ func (p *Plan) Undoing(u Undo) *Plan {
 	out.toUndo = map[string][]stepToUndo{}
 	out.past.unusedAnswers = slices.Clone(u.Past.Settled)
 	at := slices.IndexFunc(p.Plays, func(play PlannedPlay) bool { return play.index(u.Files) >= 0 })
+	if u.Plan != nil {
+		defer out.nameLostCleanups(u.Plan, &u.Past, p.HostNames()) // Its play has to be the last one.
+	}
 	if at < 0 {
 		out.closeOpenPlays(u)
 		return &out

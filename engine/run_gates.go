@@ -46,7 +46,8 @@ func (s *stepRun) heldBack() (reason string, steps guarded) {
 		}
 		for _, item := range gate.step.itemsFor(s.h.name) {
 			reason := s.sharedResult(s.h.name, item.ID).postponed
-			hasPassed := s.h.results[item.ID] != nil
+			hasPassedEarlier := gate.play < s.playIndex() && s.plan.past.results[s.h.name][item.ID] != nil
+			hasPassed := s.h.results[item.ID] != nil || hasPassedEarlier
 			if hasPassed && reason != "" && !s.mustFinishDespite(item) {
 				return reason, gate.step.guarding
 			}
@@ -55,14 +56,14 @@ func (s *stepRun) heldBack() (reason string, steps guarded) {
 	return "", notAGate
 }
 
-// isBehind reports whether a gate that the host has passed guards the step. The steps in finally clean up after their
-// play, so only a gate in an earlier play guards them. Hooks in finally find out by themselves that nothing has changed.
+// isBehind reports whether a gate that the host has passed guards the step. The steps in finally clean up, so a gate only
+// guards them if it is in an earlier play, and follows no command. Hooks in finally find out by themselves that nothing has changed.
 func (s *stepRun) isBehind(gate plannedGate) bool {
 	if gate.play == s.playIndex() {
 		return !s.inFinally()
 	}
-	isExempt := s.step.isSurvey || s.step.placed != nil && s.inFinally()
-	return gate.step.guarding == restOfRun && gate.play < s.playIndex() && !isExempt
+	mayCleanUp := s.inFinally() && (s.step.placed != nil || gate.step.followsCommand)
+	return gate.step.guarding.reachesLaterPlays() && gate.play < s.playIndex() && !s.step.isSurvey && !mayCleanUp
 }
 
 // playIndex returns the index of the step's play in the plan.
@@ -74,10 +75,12 @@ func (s *stepRun) playIndex() int {
 // attempt has left the host half done, in this play or in a later one that the gate guards.
 func (s *stepRun) mustFinishDespite(gate *PlannedStep) bool {
 	if earlier := s.plan.past.results[s.h.name][gate.ID]; earlier != nil && earlier.postponed != "" {
-		return false
+		// Up to release 0.15.0, a run went on with the later plays behind such a gate.
+		isLaterPlay := s.play.index(gate.documentID) < 0
+		return gate.guarding == laterWork && isLaterPlay && s.playIsHalfDone()
 	}
 	isHalfDone := func(play PlannedPlay) bool { return s.isHalfDone(s.h.name, play) }
-	guardsLaterPlays := gate.guarding == restOfRun && gate.placed == nil
+	guardsLaterPlays := gate.guarding.reachesLaterPlays() && gate.placed == nil
 	return s.playIsHalfDone() || guardsLaterPlays && slices.ContainsFunc(s.plan.Plays[s.playIndex():], isHalfDone)
 }
 
@@ -141,17 +144,18 @@ func (s *stepRun) postponeInstead(res Result, err error) (Result, error) {
 	return res, err
 }
 
-// withDueWork returns the result of a closed gate with the host as due now, if the gate guards a change in its play
+// withDueWork returns the result of a closed gate with the host as due now, if the gate guards a change
 // although no certificate is due. That is so in a forced renewal. [Report.Holds] would not count the gate otherwise.
 func (s *stepRun) withDueWork(ctx context.Context, res Result) Result {
 	seemsIdle := s.h.due.After(s.plan.Run.Started)
-	if res.Postponed == "" || !seemsIdle || s.step.guarding != restOfPlay || s.step.isBuiltIn() {
+	if res.Postponed == "" || !seemsIdle || s.step.guarding == restOfRun || s.step.isBuiltIn() {
 		return res
 	}
 	f := s.newForesight(s.laterSteps())
 	defer f.forget()
 	wouldChange := func(later *stepRun) bool {
-		mayChange := later.play == s.play && later.step.bound(s.h.name).effect == Changes
+		isGuarded := later.play == s.play || s.step.guarding.reachesLaterPlays()
+		mayChange := isGuarded && later.step.bound(s.h.name).effect == Changes
 		return mayChange && (f.check(ctx, later) != nil || len(f.result(later).changes) > 0)
 	}
 	if s.AskGates || slices.ContainsFunc(f.later, wouldChange) {

@@ -17,7 +17,7 @@ type Hold struct {
 
 // Holds returns what holds work back, by host and in the order of the steps.
 //
-// A gate that only guards its play is asked even if nothing is to be done. It does not count on a host where nothing
+// A gate that stands among the steps of its play is asked even if nothing is to be done. It does not count on a host where nothing
 // is due yet.
 func (rep *Report) Holds() (holds []Hold) {
 	for _, host := range rep.Order {

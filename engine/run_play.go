@@ -63,6 +63,10 @@ func (x *execution) tolerates(p *PlannedPlay, failed int) bool {
 func (x *execution) batch(ctx context.Context, p *PlannedPlay, batch []string) int {
 	failedInEarlierPlay := func(name string) bool { return x.hosts[name].err != nil }
 	names := slices.DeleteFunc(slices.Clone(batch), failedInEarlierPlay)
+	if p.isImplied { // The playbook's own plays decide what it means that a host cannot be reached.
+		x.forEachHost(names, func(h *hostState) { x.dial(ctx, h) })
+		names = slices.DeleteFunc(names, func(name string) bool { return x.hosts[name].dialErr != nil })
+	}
 	if len(p.Batches) > 1 {
 		x.emit(Event{Kind: BatchStarted, Play: p.Name, Hosts: names})
 	}

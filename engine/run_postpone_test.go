@@ -27,7 +27,7 @@ func TestPostponedPlay(t *testing.T) {
 	require.NoError(t, rep.Err)
 	require.Equal(t, engine.OutcomeOK, rep.Outcome)
 	require.Empty(t, rep.Left)
-	require.Equal(t, "window:started window:ok a:started a:skipped bye:started bye:intent bye:changed z:started z:intent z:changed", w.story("m2"))
+	require.Equal(t, "window:started window:ok a:started a:skipped bye:started bye:intent bye:changed z:started z:skipped", w.story("m2"))
 	require.Equal(t, "done", w.keys["m1/a"])
 	require.Equal(t, "a freeze", rep.Steps["m2"][0].Postponed)
 	require.Equal(t, "not now: a freeze", rep.Steps["m2"][1].Reason)

@@ -166,5 +166,6 @@ func TestAdviceKeepsOverlaysThatFit(t *testing.T) {
 	o.Set = []string{"ticket=7"}
 	require.Equal(t, o.Overlays[:2], advised(o).Overlays)
 	require.Equal(t, o.Set, advised(o).Set)
-	require.Empty(t, advised(siteFiles(t, "", atPlace("${steps.only_elsewhere.changed}"))).Overlays)
+	o = siteFiles(t, "", atPlace("${steps.only_elsewhere.changed}"))
+	require.Equal(t, o.Overlays, advised(o).Overlays, "a recovery only leaves out the hook")
 }

@@ -39,9 +39,10 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
 	}
 	plan, err := docs.Compile(registry, run)
 	if err != nil {
-		plan, err = j.withoutMisfits(docs, m).Compile(registry, run)
+		docs = j.withoutMisfits(docs, m)
+		plan, err = docs.Compile(registry, run)
 	}
-	if err != nil {
+	if err = j.withRefusals(err, docs, plan, m); err != nil {
 		return nil, usageError{err}
 	}
 	if j.cluster.opt.Lint || !m.dryRun {
@@ -51,9 +52,6 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
 	warnings := docs.Warnings(plan)
 	if !m.unattended { // A timer prints nothing unless something is wrong.
 		warnings = slices.Concat(warnings, docs.OverriddenVariables(), docs.UnprefixedVariables(plan))
-	}
-	if !m.unattended || !m.dryRun {
-		warnings = append(warnings, plan.GateWarnings()...)
 	}
 	if j.cluster.opt.Lint { // Lint gets these from Unused, and knows whether another playbook applies them.
 		for _, note := range plan.NotApplied {

@@ -2,7 +2,6 @@ package launch
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"certbook/engine"
@@ -40,18 +39,6 @@ func (c *Cluster) loadDocuments(ctx context.Context, playbook string) (*document
 		return nil, usageError{err}
 	}
 	return docs, nil
-}
-
-// requireGuards returns an error if a dry run has found a change of a CA or of sa.key, and the playbook lacks a guard
-// of the site. Nobody reads the warnings of an unattended run before it is too late.
-func (j *Job) requireGuards(rep *engine.Report) error {
-	unplaced := j.docs.UnplacedGuards()
-	if len(unplaced) == 0 || !changesSharedKey(rep) {
-		return nil
-	}
-	problem := display.Message("nothing was changed, because %s would change a CA or sa.key without the step %s (%s)", j.docs.Playbook.Name.Value, unplaced[0].Value, unplaced[0].Pos)
-	next := display.Message("insert that step at a hook point, such as before_run, or let a person start the run")
-	return display.WithFix(errors.New(problem), next)
 }
 
 // holdsBackKeys reports whether an unattended run must not begin, because it would make keys or write CAs before it

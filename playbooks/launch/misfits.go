@@ -5,46 +5,74 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema/advice"
 	"certbook/schema/display"
+
+	"github.com/hashicorp/go-multierror"
 )
 
-// This file decides when a run goes on without the steps at places that do not fit its playbook.
+// This file decides when a run goes on without those steps of overlays that do not fit its playbook.
 
 // fixesCluster reports whether the run is a repair, a rollback or a resumed run. No step at a place keeps those from
 // starting.
 func (o *Options) fixesCluster() bool { return o.isRepair || o.continuesRun }
 
-// withoutMisfits returns the documents without the steps at places that cannot be compiled, and warns of these. If the
-// job must not run without them, it returns the documents as they are.
+// withoutMisfits returns the documents without the steps at places that cannot be compiled, and warns of these. If they
+// are simply mistakes, it returns the documents as they are.
 func (j *Job) withoutMisfits(docs *documents.Loaded, m mode) *documents.Loaded {
 	fitting, misfits := docs.WithoutMisfits()
-	if len(misfits) == 0 {
-		return docs
-	}
-	// Nobody reads the warning of an unattended run. A recovery skips the guards anyway.
-	losesGuard := m.unattended && j.BasedOn() != advice.Recover && slices.ContainsFunc(misfits, func(m documents.Misfit) bool { return m.IsGuard })
-	isOtherShipped := j.BasedOn() != "" && j.BasedOn() != advice.Renew
-	mayGoOn := j.cluster.opt.fixesCluster() || isOtherShipped && !losesGuard && docs.FitRenewal(misfits)
-	if !mayGoOn {
+	if len(misfits) == 0 || !docs.MustStart() && !j.areForRenewal(docs, misfits, m) {
 		return docs
 	}
 	if j.cluster.opt.Notices == io.Discard { // A warning is only given once, so a trial must not use it up.
 		return fitting
 	}
+	isRefused := func(misfit documents.Misfit) bool { return misfit.IsRequired }
+	misfits = slices.DeleteFunc(slices.Clone(misfits), isRefused) // withRefusals names those.
 	if j.cluster.opt.Lint {
 		j.warnOncePerStep(slices.Concat(misfits, j.misfitsElsewhere()))
 		return fitting
 	}
 	for _, misfit := range misfits {
 		j.warnOfDocuments(m, misfit.Warning())
-		if misfit.IsCleanup {
-			j.warnOfDocuments(m, display.Message("the clean-up in the step %s will not happen; if another step drains a node or stops something, you must undo that by hand",
-				misfit.Step))
-		}
 	}
 	return fitting
+}
+
+// areForRenewal reports whether some misfits were written for a renewal, and the job's playbook need not take them.
+func (j *Job) areForRenewal(docs *documents.Loaded, misfits []documents.Misfit, m mode) bool {
+	isOtherShipped := j.BasedOn() != "" && j.BasedOn() != advice.Renew
+	for _, misfit := range misfits {
+		losesAssertion := m.unattended && misfit.IsAssertion // Nobody reads the warning of an unattended run.
+		if losesAssertion || !isOtherShipped && docs.Playbook.HasPlace(misfit.Place) {
+			return false
+		}
+	}
+	return docs.FitRenewal(misfits)
+}
+
+// withRefusals adds to the errors of a compilation the gates and cleanups that the run would lose. A run that must
+// start gets warnings instead. plan is nil if there are errors.
+func (j *Job) withRefusals(errs error, docs *documents.Loaded, plan *engine.Plan, m mode) error {
+	if plan != nil && !plan.CanChangeHosts() {
+		return nil
+	}
+	refusals := slices.Concat(docs.UnfitGates(), docs.LostCleanups())
+	if !j.cluster.opt.precedesRenewal { // That renewal asks its gates for this run too; see etcd_gates.go.
+		refusals = append(refusals, docs.MisplacedGates()...)
+	}
+	for _, refusal := range refusals {
+		if docs.MustStart() {
+			j.warnOfDocuments(m, refusal.Line())
+			continue
+		}
+		all := multierror.Append(errs, refusal)
+		all.ErrorFormat = display.Errors
+		errs = all
+	}
+	return errs
 }
 
 // warnOfMisfitsElsewhere lets a renewal name the steps that other playbooks would leave out, long before these are
@@ -69,6 +97,11 @@ func (j *Job) warnOncePerStep(misfits []documents.Misfit) {
 			if other.Step == misfit.Step {
 				playbooks = append(playbooks, other.Playbook)
 			}
+		}
+		if misfit.IsRequired {
+			j.warn(display.Message("the step %s does not fit these playbooks, so only a repair can run them: %s; in %s: %s",
+				misfit.Step, strings.Join(playbooks, ", "), misfit.Playbook, misfit.Problem))
+			continue
 		}
 		j.warn(display.Message("the step %s does not fit these playbooks, so a repair with them would run without it: %s; in %s: %s",
 			misfit.Step, strings.Join(playbooks, ", "), misfit.Playbook, misfit.Problem))

@@ -163,9 +163,6 @@ func (j *Job) mayRun(ctx context.Context, plan *engine.Plan, rep *engine.Report)
 		return Failed, display.Errorf("something is due, but nothing was changed: the cluster cannot be locked, "+
 			"so another run could be working on it: %s", reason)
 	}
-	if err := j.requireGuards(rep); err != nil {
-		return Failed, err
-	}
 	if j.holdsBackKeys(plan, rep) {
 		return Postponed, nil
 	}

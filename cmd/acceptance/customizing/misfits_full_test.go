@@ -72,7 +72,6 @@ insert:
 	resumed := s.Exits(t, 3, "certbook", "resume", "--yes") // The later stages remain.
 	for _, output := range []string{killed, resumed} {
 		require.Contains(t, output, "rotate-ca runs without the step unfit")
-		require.Contains(t, output, "the clean-up in the step unfit will not happen")
 	}
 	for _, master := range clitest.SandboxMasters {
 		require.Equal(t, "rotate-ca", nodetest.Text(t, s.Dir+"/"+master+"/srv/fit"))

@@ -51,19 +51,52 @@ func TestGateWithOnceGuardsTheRunOnAllHosts(t *testing.T) {
 	require.Empty(t, s.changed("note"))
 }
 
-func TestOtherGateOnlyGuardsItsPlay(t *testing.T) {
-	s := siteWith(t, "name: a, steps: ["+notOnM2+", "+note+"]", "name: b, steps: ["+later+"]")
-	for _, command := range []string{"lint", "plan"} {
-		_, said := s.run(command + " ./mine.yaml -i canary.yaml")
-		require.Contains(t, said, `the step gate only guards the rest of the play "a", so the play "b" can change the host`)
-	}
+func TestGateAmongStepsAlsoHoldsTheLaterPlays(t *testing.T) {
+	s := siteWith(t, "name: a, steps: ["+notOnM2+", "+note+"], finally: [{id: own, action: write-file, with: {dest: /own, text: new}}]",
+		"name: b, steps: ["+later+"]")
 	code, said := s.run(runMine + " --yes")
-	require.Zero(t, code)
-	require.Regexp(t, `not now +it is moved \(m2\)`, said)
+	require.Equal(t, 3, code)
+	require.Contains(t, said, "postponed on m2")
 	require.Equal(t, []string{"m1"}, s.changed("note"))
-	require.Equal(t, both, s.changed("later"))
-	_, runs := s.run("runs -o json")
-	require.NotContains(t, said+runs, "postponed")
+	require.Equal(t, []string{"m1"}, s.changed("later"))
+	require.Equal(t, both, s.changed("own"))
+}
+
+func TestFreezeOfTheInventoryHoldsAPlaybookWithoutHookPoints(t *testing.T) {
+	s := siteWith(t, "name: a, steps: ["+note+"]")
+	s.write("site.yaml", `{version: 1, vars: {file: open}, insert: [{at: before_run, steps: [
+  {id: look, action: run-command, on: controller, with: {argv: [test, -e, '${vars.file}'], harmless: true, failed_when: 'false'}},
+  {id: freeze, action: postpone, when: steps.look.rc != 0, with: {reason: a freeze}},
+  {id: snapshot, action: write-file, with: {dest: /snapshot, text: new}}]}]}`)
+	inventory, err := os.ReadFile(s.path("canary.yaml"))
+	require.NoError(t, err)
+	s.write("canary.yaml", string(inventory)+"overlays: [site.yaml]\n")
+
+	code, said := s.run(runMine + " --yes")
+	require.Equal(t, 3, code)
+	require.Contains(t, said, "a freeze")
+	require.Empty(t, s.changed("note"))
+
+	code, said = s.run(runMine + " --yes --set file=site.yaml")
+	require.Zero(t, code)
+	require.Contains(t, said, "so the step snapshot does not run")
+	require.Equal(t, both, s.changed("note"))
+	require.Empty(t, s.changed("snapshot"))
+}
+
+func TestPlaybookIsRefusedWithoutAPlaceForAGate(t *testing.T) {
+	s := siteWith(t, "name: a, steps: ["+note+"]")
+	s.write("site.yaml", "{version: 1, insert: [{at: before_host, steps: ["+notOnM2+"]}]}")
+	for _, command := range []string{"lint ./mine.yaml -i canary.yaml", runMine + " --yes", runMine + " --unattended"} {
+		code, said := s.run(command + " -f site.yaml")
+		require.Equal(t, 2, code)
+		require.Contains(t, said, `add "- place: before_host" to the playbook`)
+	}
+	require.Empty(t, s.changed("note"))
+
+	s.write("query.yaml", "{version: 1, name: query, plays: [{name: a, hosts: all, steps: [{id: a, action: print, with: {message: a}}]}]}")
+	code, _ := s.run("run ./query.yaml -i canary.yaml -f site.yaml --yes")
+	require.Zero(t, code, "a playbook that changes nothing needs no gate")
 }
 
 func TestResumedRunOnlyFinishesTheHalfDoneHost(t *testing.T) {

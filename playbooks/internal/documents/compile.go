@@ -28,6 +28,7 @@ func (l *Loaded) compiler() engine.Compiler {
 
 		AcceptSlips: l.request.AcceptSlips,
 		IsRepair:    l.isRepair(),
+		HasNoGates:  l.hasNoGates(),
 	}
 }
 
@@ -37,6 +38,9 @@ func (l *Loaded) Compile(registry engine.Registry, run engine.RunInfo) (*engine.
 	compiler.Registry = registry
 	compiler.Run = run
 	compiler.Passwords = l.findPasswords()
+	for _, cleanup := range l.lostCleanups() {
+		compiler.LostCleanups = append(compiler.LostCleanups, cleanup.ID.Value)
+	}
 	plan, err := compiler.Compile()
 	if err != nil {
 		return nil, err
@@ -62,7 +66,7 @@ func (l *Loaded) Validate() error {
 // Warnings returns what is doubtful in the documents of a plan.
 func (l *Loaded) Warnings(plan *engine.Plan) []string {
 	return slices.Concat(l.warnings, unloggedValues(l.request.Set),
-		l.guardWarnings(), plan.Warnings, shortThresholds(plan), actions.WindowWarnings(plan), l.quorumWarnings(plan),
+		plan.Warnings, shortThresholds(plan), actions.WindowWarnings(plan), l.quorumWarnings(plan),
 		kubeconfigWarnings(plan))
 }
 

@@ -54,8 +54,7 @@ func isCopyOf(original, step *schema.Step) bool {
 
 // isGate reports whether a step can hold later steps back.
 func isGate(step schema.Step) bool {
-	spec := builtInActions()[step.Action.Value]
-	return spec.Postpones || spec.IsGate != nil && spec.IsGate(step.With)
+	return builtInActions()[step.Action.Value].CanBeGate(step.With)
 }
 
 // addedToCopy returns the steps that the site has added to its copy of a built-in playbook.

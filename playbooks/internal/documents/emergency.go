@@ -11,6 +11,9 @@ func (l *Loaded) isRepair() bool {
 	return l.request.IsRepair || l.BasedOn() == "recover" || l.BasedOn() == "rollback"
 }
 
+// MustStart reports whether the run is a repair, a resume or a rollback. It starts even if it loses a gate or a cleanup.
+func (l *Loaded) MustStart() bool { return l.isRepair() || l.request.AcceptSlips }
+
 // SkippedInEmergency returns the ids of the steps that overlays have at before_run and before_host. A run skips them if
 // the control plane is down.
 func (l *Loaded) SkippedInEmergency() (ids []string) {

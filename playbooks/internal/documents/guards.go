@@ -7,11 +7,9 @@ import (
 	"certbook/actions"
 	"certbook/engine"
 	"certbook/schema"
-	"certbook/schema/display"
 )
 
-// A guard is a step with which a site keeps a run from changing its hosts. One that stands next to a step of renew
-// has no effect on other playbooks, and nobody would notice that before the day on which it matters.
+// A guard is a step with which a site keeps a run from changing its hosts: a gate, or an assertion.
 
 // builtInActions is only asked which actions are gates.
 var builtInActions = sync.OnceValue(func() engine.Registry { return actions.Registry(actions.Context{}) })
@@ -27,17 +25,49 @@ func onlyWarns(step schema.Step) bool {
 	return step.Action.Value == "assert" && !that.IsNull() && that.Plain() == true
 }
 
-// guards returns the guards that the user's overlays insert, except those that an overlay disables.
-func (l *Loaded) guards() (guards []schema.Step) {
+// hasNoGates reports whether the playbook is check or prune, which do not change the cluster.
+func (l *Loaded) hasNoGates() bool { return l.BasedOn() == "check" || l.BasedOn() == "prune" }
+
+// insertedStep is a step that an overlay of the user inserts, and the item of insert that has it.
+type insertedStep struct {
+	schema.Step
+	item schema.Insertion
+}
+
+// insertedSteps returns the steps that the user's overlays insert, whether or not they fit the playbook. They have the
+// changes of all overlays, and the disabled ones are left out.
+func (l *Loaded) insertedSteps() (steps []insertedStep) {
+	collected := &schema.Playbook{}
+	var items []schema.Insertion
 	for _, overlay := range l.written {
-		for _, in := range overlay.Insert {
-			guards = append(guards, insertedBy(in)...)
+		for _, item := range overlay.Insert {
+			items = append(items, item)
+			collected.Placed = append(collected.Placed, schema.PlacedSteps{Steps: insertedBy(item)})
 		}
-		for _, patch := range overlay.Steps {
-			guards = slices.DeleteFunc(guards, func(step schema.Step) bool { return patch.Off.To != nil && step.ID.Value == patch.ID.Value })
+		changes := &schema.Overlay{Steps: slices.Clone(overlay.Steps)}
+		for i := range changes.Steps {
+			changes.Steps[i].Optional = true // It may be for a step of the playbook.
+		}
+		collected = withFitting(collected, []*schema.Overlay{changes})
+	}
+	for i, placed := range collected.Placed {
+		for _, step := range placed.Steps {
+			if step.Off == "" {
+				steps = append(steps, insertedStep{step, items[i]})
+			}
 		}
 	}
-	return slices.DeleteFunc(guards, func(step schema.Step) bool { return !isGuard(step) || step.Off != "" })
+	return steps
+}
+
+// guards returns the guards that the user's overlays insert, except those that an overlay disables.
+func (l *Loaded) guards() (guards []schema.Step) {
+	for _, step := range l.insertedSteps() {
+		if isGuard(step.Step) {
+			guards = append(guards, step.Step)
+		}
+	}
+	return guards
 }
 
 // Guards returns the ids of all guards of the site.
@@ -56,48 +86,4 @@ func (l *Loaded) GuardsBesideSteps() (ids []schema.Text) {
 		}
 	}
 	return ids
-}
-
-// UnplacedGuards returns the ids of the guards for which the playbook has neither the step nor the place that their
-// overlay names. check and prune do not change the cluster, and need none.
-func (l *Loaded) UnplacedGuards() (ids []schema.Text) {
-	if slices.Contains([]string{"check", "prune"}, l.BasedOn()) {
-		return nil
-	}
-	book := withFitting(l.Playbook, slices.Concat(l.site, l.overlays))
-	placed := book.Steps()
-	for _, atPlace := range book.Placed {
-		if book.HasPlace(atPlace.At.Value) {
-			placed = append(placed, atPlace.Steps...)
-		}
-	}
-	for _, guard := range l.guards() {
-		if !slices.ContainsFunc(placed, func(step schema.Step) bool { return step.ID == guard.ID }) {
-			ids = append(ids, guard.ID)
-		}
-	}
-	return ids
-}
-
-// guardWarnings names the guards that do not hold for the playbook. Those that restore or extend CAs end with the steps
-// of renew, so a guard next to such a step only comes when the CAs have been written.
-func (l *Loaded) guardWarnings() (warnings []string) {
-	guards := l.guards()
-	if len(guards) == 0 {
-		return nil
-	}
-	const fix = "at: before_run"
-	name := l.Playbook.Name.Value
-	for _, id := range l.UnplacedGuards() {
-		warnings = append(warnings, display.Message("%s: %s runs without the step %s; for a step to guard every playbook, insert it with %q", id.Pos, name, id.Value, fix))
-	}
-	hasWrittenCAs := false
-	for _, step := range withFitting(l.Playbook, slices.Concat(l.site, l.overlays)).Steps() {
-		hasWrittenCAs = hasWrittenCAs || step.Action.Value == "install-cas"
-		isOfSite := slices.ContainsFunc(guards, func(guard schema.Step) bool { return guard.ID == step.ID })
-		if hasWrittenCAs && isOfSite && step.Action.Value != "assert" { // An assertion may be meant to check the result.
-			warnings = append(warnings, display.Message("%s: %s writes CAs before the step %s; for a step to guard every playbook, insert it with %q", step.ID.Pos, name, step.ID.Value, fix))
-		}
-	}
-	return warnings
 }

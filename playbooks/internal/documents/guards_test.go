@@ -48,37 +48,9 @@ func TestStepsAtPlacesApplyBesideThoseOfRenew(t *testing.T) {
 			docs, steps, told := compileWith(t, playbook, overlay, inInventory)
 			require.Contains(t, steps, "maintenance-window", told)
 			require.Contains(t, told, "so "+playbook+" takes only its variables and its hooks")
-			require.Empty(t, docs.UnplacedGuards())
+			require.Empty(t, docs.MisplacedGates())
 		}
 	}
 	_, _, told := compileWith(t, "rotate-ca", strings.Replace(overlay, "verify", "verifi", 1), false)
 	require.Contains(t, told, `no step "verifi"`, "a mistake stays an error")
-}
-
-func TestGuardsThatCannotBePlacedAreNamed(t *testing.T) {
-	own := writeTemp(t, "own.yaml", "version: 1\nname: own\nplays: [{name: p, hosts: masters, steps: [{id: s, action: check-expiry}]}]")
-	for name, c := range map[string]struct {
-		playbook, overlay string
-		inInventory       bool
-		isUnplaced        bool
-	}{
-		"next to a step of renew":  {"rotate-ca", "insert: [{before: gate, " + approval + "}]", true, true},
-		"with -f":                  {"rotate-ca", "vars: {verify_served: true}\ninsert: [{before: gate, " + approval + "}]", false, true},
-		"optional":                 {"rotate-ca", "insert: [{before: gate, optional: true, " + approval + "}]", false, true},
-		"in a play":                {"rotate-ca", "insert: [{before: survey, plays: [{name: ask, hosts: masters, " + approval + "}]}]", true, true},
-		"a playbook has no places": {own, "insert: [{at: before_host, " + approval + "}]", true, true},
-		"it only warns":            {own, "insert: [{at: before_host, steps: [{id: approve, action: assert, with: {that: true, warning: w}}]}]", true, false},
-		"at a place":               {"rotate-ca", "insert: [{at: before_host, " + approval + "}]", true, false},
-		"in its own playbook":      {"renew", "insert: [{before: gate, " + approval + "}]", true, false},
-		"in a check":               {"check", "insert: [{before: gate, " + approval + "}]", true, false},
-		"disabled":                 {"rotate-ca", "insert: [{before: gate, " + approval + "}]\nsteps: [{id: approve, off: not needed here}]", true, false},
-	} {
-		docs, steps, told := compileWith(t, c.playbook, c.overlay, c.inInventory)
-		require.NotEmpty(t, steps, told)
-		require.Equal(t, c.isUnplaced, len(docs.UnplacedGuards()) > 0, name)
-		require.Equal(t, c.isUnplaced, strings.Contains(told, "runs without the step approve"), name)
-	}
-	docs, _, told := compileWith(t, "extend-ca", "insert: [{before: gate, "+approval+"}]", false)
-	require.Contains(t, told, "extend-ca writes CAs before the step approve")
-	require.Empty(t, docs.UnplacedGuards())
 }

@@ -45,6 +45,8 @@ type Loaded struct {
 	written []*schema.Overlay // the overlays of the inventory and of -f, as their files have them
 	partial []*schema.Overlay // those in site and overlays that are only a part of their file
 
+	misfits []Misfit // [Loaded.WithoutMisfits] has disabled these steps.
+
 	limit   schema.Hosts
 	plugins engine.Registry // the actions that are not part of Certbook
 	cache   *Cache          // may be nil

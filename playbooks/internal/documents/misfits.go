@@ -15,15 +15,17 @@ import (
 )
 
 // A step at a place goes into every playbook, but it may read a step or a variable that only some of them have. A site
-// tests its overlays with renewals, and meets the other playbooks in an emergency. So those run without such a step.
+// tests its overlays with renewals, and meets the other playbooks in an emergency. So those run without such a step,
+// unless it is a gate or a cleanup; see refusals.go.
 
 // Misfit is a step at a place that cannot be compiled with a playbook.
 type Misfit struct {
-	Playbook  string
-	Step      string // its id in the overlay
-	IsGuard   bool   // It can keep a run from changing hosts, as confirm and maintenance-window do.
-	IsCleanup bool   // It stands at always_after_host, as an uncordon does.
-	Problem   string // the first error, with its position
+	Playbook    string
+	Step        string // its id in the overlay
+	Place       string
+	IsRequired  bool   // It is a gate or a cleanup without which a new run does not start.
+	IsAssertion bool   // It is no gate, but can keep a run from changing hosts by failing.
+	Problem     string // the first error, with its position
 }
 
 // Warning says that the playbook runs without the step.
@@ -48,16 +50,43 @@ func (l *Loaded) WithoutMisfits() (*Loaded, []Misfit) {
 	}
 	var misfits []Misfit
 	var leftOut []schema.Step
+	book := withFitting(l.Playbook, l.allOverlays())
 	for i, step := range steps { // Each step is tried with the earlier ones that fit, since it may read their results.
+		problem := ""
 		if err := l.without(slices.Concat(leftOut, steps[i+1:])).Validate(); err != nil {
+			problem = describeProblem(err)
+		} else if isGate(step) {
+			problem = problemOfLookups(step, steps[:i], misfits)
+		}
+		if problem != "" {
 			leftOut = append(leftOut, step)
 			misfits = append(misfits, Misfit{
-				Playbook: l.Playbook.Name.Value, Step: step.ID.Value, Problem: describeProblem(err),
-				IsGuard: isGuard(step), IsCleanup: hasStep(l.stepsAt(schema.AlwaysAfterHost), step),
+				Playbook: l.Playbook.Name.Value, Step: step.ID.Value, Place: placeOf(book, step), Problem: problem,
+				IsAssertion: isGuard(step) && !isGate(step),
 			})
 		}
 	}
-	return l.without(leftOut), misfits
+	fitting := l.without(leftOut)
+	fitting.misfits = misfits
+	fitting.markRequiredMisfits()
+	return fitting, fitting.misfits
+}
+
+// problemOfLookups returns why one of the earlier steps that a gate needs does not fit, or "". Without that step, the gate
+// might never close.
+func problemOfLookups(gate schema.Step, earlier []schema.Step, misfits []Misfit) string {
+	needed := reads.Of(gate, reads.AllKeys).FieldsOf("steps")
+	for _, step := range slices.Backward(earlier) {
+		if slices.Contains(needed, step.ID.Value) {
+			needed = append(needed, reads.Of(step, reads.AllKeys).FieldsOf("steps")...)
+		}
+	}
+	for _, misfit := range misfits {
+		if slices.Contains(needed, misfit.Step) {
+			return misfit.Problem
+		}
+	}
+	return ""
 }
 
 // backupSteps matches an expression that reads a step in which a renewal makes its backups.
@@ -144,12 +173,27 @@ func (l *Loaded) stepsAt(places ...string) (steps []schema.Step) {
 	book := withFitting(l.Playbook, l.allOverlays())
 	for _, place := range places {
 		for _, placed := range book.Placed {
-			if placed.At.Value == place && book.HasPlace(place) {
+			if placed.At.Value == place && l.hasPlace(book, place) {
 				steps = append(steps, placed.Steps...)
 			}
 		}
 	}
 	return steps
+}
+
+// hasPlace reports whether a playbook can take steps at a place. One that does not declare before_run takes the gates there.
+func (l *Loaded) hasPlace(book *schema.Playbook, place string) bool {
+	return book.HasPlace(place) || place == schema.BeforeRun && !l.hasNoGates()
+}
+
+// placeOf returns the place at which a step stands in a playbook with its overlays, or "".
+func placeOf(book *schema.Playbook, step schema.Step) string {
+	for _, placed := range book.Placed {
+		if hasStep(placed.Steps, step) {
+			return placed.At.Value
+		}
+	}
+	return ""
 }
 
 // without returns the documents in which some steps at places are disabled, and read nothing. Their ids remain, because

@@ -16,11 +16,37 @@ import (
 func (l *Loaded) takePart(file schema.Text, playbook string, book *schema.Playbook, whole *schema.Overlay, earlier []*schema.Overlay) (part *schema.Overlay, notice string) {
 	part = whole.ForPlaces(earlier)
 	part.Vars = whole.Vars
+	part.Insert = append(part.Insert, l.optionalGatesForOthers(whole)...)
 	l.partial = append(l.partial, part)
 	if notice = describePart(file.Path(), playbook, book, whole, part); notice != "" {
 		l.omittedSteps = append(l.omittedSteps, &schema.Diagnostic{Pos: file.Pos, Message: notice})
 	}
 	return part, notice
+}
+
+// optionalGatesForOthers returns the optional gates of an overlay for which renew has no place, but this playbook has.
+// They are meant for this playbook, although their overlay counts as one for renew.
+func (l *Loaded) optionalGatesForOthers(overlay *schema.Overlay) (items []schema.Insertion) {
+	if l.isRepair() {
+		return nil
+	}
+	for _, item := range overlay.Insert {
+		if !item.Optional || item.At != nil || !slices.ContainsFunc(insertedBy(item), isGate) {
+			continue
+		}
+		renewal, _ := l.cache.readPlaybook("renew") // The shipped ones are valid.
+		if canTake(l.Playbook, item) && !canTake(renewal, item) {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// canTake reports whether a playbook has the step or the play that an insertion names.
+func canTake(book *schema.Playbook, item schema.Insertion) bool {
+	item.Optional = false
+	_, err := book.With(&schema.Overlay{Insert: []schema.Insertion{item}})
+	return err == nil
 }
 
 // narrowOverlays replaces each overlay of -f that fits renew, but not this playbook, by the part that does. If that
@@ -36,7 +62,7 @@ func (l *Loaded) narrowOverlays(r Request) {
 		}
 		renewal, _ := l.cache.readPlaybook("renew") // The shipped ones are valid.
 		_, unfit := withFitting(renewal, l.written[:slices.Index(l.written, whole)]).With(whole)
-		hasNothingElse := len(whole.Vars)+len(whole.ForPlaces(earlier).Insert) == 0
+		hasNothingElse := len(whole.Vars)+len(whole.ForPlaces(earlier).Insert) == 0 && !l.disablesInsertedStep(whole)
 		if unfit != nil || hasNothingElse && l.BasedOn() != "check" {
 			continue
 		}
@@ -46,6 +72,19 @@ func (l *Loaded) narrowOverlays(r Request) {
 			r.Notice(notice)
 		}
 	}
+}
+
+// disablesInsertedStep reports whether an overlay turns off a step that one of the user's overlays inserts.
+func (l *Loaded) disablesInsertedStep(overlay *schema.Overlay) bool {
+	for _, patch := range overlay.Steps {
+		isThatStep := func(step schema.Step) bool { return step.ID.Value == patch.ID.Value }
+		for _, other := range l.written {
+			if patch.Off.To != nil && other != overlay && slices.ContainsFunc(stepsOf(other), isThatStep) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // withFitting returns a playbook with the changes of those overlays that fit it.

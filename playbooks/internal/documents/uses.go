@@ -39,7 +39,11 @@ func (l *Loaded) usedByRun(vars map[string]schema.Value) map[string]schema.Value
 		return map[string]schema.Value{}
 	}
 	overlays := slices.Concat(l.site, l.overlays)
-	return usedBy(slices.Concat(variablesOfPlaybook(l.Playbook), variablesAtPlaces(overlays)), vars)
+	names := slices.Concat(variablesOfPlaybook(l.Playbook), variablesAtPlaces(overlays))
+	for _, part := range l.partial {
+		names = append(names, variablesOfSteps(stepsOf(part))...)
+	}
+	return usedBy(names, vars)
 }
 
 // usedBy returns those of some variables that are named, and those that their values read.
