@@ -151,38 +151,49 @@ func TestResumeWithALostCleanup(t *testing.T) {
 		w := newWorld()
 		ctx, kill := context.WithCancel(t.Context())
 		var past engine.Past
+		var owing []string
 		w.emit = func(e engine.Event) error {
 			if len(w.events) > last+1 {
 				kill()
 				return context.Canceled
 			}
 			if past.Add(e); e.Kind == engine.StepIntent && e.Step == "drain" {
-				past.Settled = append(past.Settled, e.Host+"/unsilence")
+				owing = append(owing, e.Host)
 			}
 			return nil
 		}
 		w.runner().Run(ctx, first, engine.Origin{})
 		kill()
-		before, owed := w.did(), past.Settled
-		w.emit, w.log, past.Settled = nil, nil, nil
+		before := w.did()
+		w.emit, w.log = nil, nil
 		clear(w.locks)
 
 		rep := w.runner().Run(t.Context(), second.Remaining(past), engine.Origin{})
 		did := before + " | " + w.did()
 		require.NotContains(t, w.did(), "say drain", did)
 		require.Equal(t, "done", w.keys["m2/a"], did)
+		require.NoError(t, rep.Err, did)
+		require.Equal(t, len(owing) > 0, rep.HasMissedCleanup(), did)
 		for _, host := range []string{"m1", "m2"} {
 			require.LessOrEqual(t, strings.LastIndex(did, host+" say drain"), strings.LastIndex(did, host+" say undrain"), did)
 		}
-		if len(owed) == 0 {
-			require.NoError(t, rep.Err, did)
-			continue
+		for _, host := range owing {
+			require.Contains(t, rep.Hosts[host].Findings[0].What, "unsilence", did)
 		}
-		require.Equal(t, engine.OutcomePartial, rep.Outcome, did)
-		require.ErrorContains(t, rep.Err, "--done "+strings.Join(owed, " --done "), did)
-
-		past.Settled = owed
-		clear(w.locks)
-		require.NoError(t, w.runner().Run(t.Context(), second.Remaining(past), engine.Origin{}).Err, did)
 	}
+}
+
+func TestImpliedHookPointDoesNotHoldTheExpiryDatesBack(t *testing.T) {
+	t.Parallel()
+	documents := compilerWithOverlay(t, playsOnM2("steps: [{id: before, action: look}, "+changeOfA+", {id: after, action: look}]"), freezeOfSite)
+	look := documents.Registry["look"]
+	look.Logged, look.Rechecked = true, true
+	documents.Registry["look"] = look
+	var ran []string
+	for _, step := range newWorld().runCompiled(t, documents).Steps["m2"] {
+		if step.Play == "p" && step.Status != engine.StatusSkipped {
+			ran = append(ran, step.ID)
+		}
+	}
+	require.Equal(t, []string{"before"}, ran)
 }

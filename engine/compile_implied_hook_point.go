@@ -128,9 +128,17 @@ func unusedPlayName(playbook *schema.Playbook, name string) string {
 // finishImpliedHookPoint marks the added play in the plan, and reports the steps in it that are more than a lookup.
 func (b *builder) finishImpliedHookPoint(implied *impliedHookPoint) {
 	at := slices.IndexFunc(b.plan.Plays, func(play PlannedPlay) bool { return play.Name == implied.play })
-	play := &b.plan.Plays[at]
+	play, held := &b.plan.Plays[at], &b.plan.Plays[at+1]
 	play.isImplied = true
-	play.Group = b.plan.Plays[at+1].Group // Its own list has the name of every host.
+	play.Group = held.Group // Its own list has the name of every host.
+
+	for i := range held.Steps { // A timer needs the expiry dates most of all while it is held back.
+		step := &held.Steps[i]
+		if !step.onlyAsks() {
+			break
+		}
+		step.readsDates = step.spec.Logged && step.spec.Rechecked && len(step.stepsRead()) == 0
+	}
 
 	const fix = `add the hook points before_run and after_run to the playbook, each as "- place: NAME" in a play of its own`
 	for _, step := range play.Steps {

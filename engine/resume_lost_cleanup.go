@@ -2,11 +2,9 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
-	"certbook/internal/command"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -32,38 +30,34 @@ func (s *stepRun) skipForLostCleanup(ctx context.Context) {
 	s.end(StatusSkipped, Event{Kind: StepSkipped, Message: reason}, Result{})
 }
 
-// nameLostCleanups adds a last play, which fails on those of some hosts where an operation has started a hook that
-// needs a cleanup. operation is the plan of that operation. The user ends that failure with --done.
+// missedCleanup is the action that names a lost cleanup, and so the code of its finding.
+const missedCleanup = "missed-cleanup"
+
+// HasMissedCleanup reports whether the run has found that an earlier attempt owes a cleanup which no step can do.
+func (rep *Report) HasMissedCleanup() bool {
+	for _, h := range rep.Hosts {
+		if slices.ContainsFunc(h.Findings, func(f Finding) bool { return f.Code == missedCleanup }) {
+			return true
+		}
+	}
+	return false
+}
+
+// nameLostCleanups adds a last play, which reports a finding on those of some hosts where an operation has started a
+// hook that needs a cleanup. operation is the plan of that operation.
 func (p *Plan) nameLostCleanups(operation *Plan, past *Past, hosts []string) {
 	if len(operation.lostCleanups) == 0 {
 		return
 	}
-	play := PlannedPlay{Name: "missed cleanups", Group: "all", OnFailure: "continue", maxFailures: len(hosts), vars: p.Hosts}
-	var affected []string
-	for _, host := range hosts {
-		if !past.hasStartedHookOn(host, operation) {
-			continue
-		}
-		var left []string
-		for _, id := range operation.lostCleanups {
-			answer := host + "/" + id
-			p.past.unusedAnswers = slices.DeleteFunc(p.past.unusedAnswers, func(other string) bool { return other == answer })
-			if !slices.Contains(past.Settled, answer) {
-				left = append(left, answer)
-			}
-		}
-		if len(left) > 0 {
-			affected = append(affected, host)
-		}
-	}
-	if len(affected) == 0 {
+	hosts = slices.DeleteFunc(hosts, func(host string) bool { return !past.hasStartedHookOn(host, operation) })
+	if len(hosts) == 0 {
 		return
 	}
-	play.Batches = [][]string{affected}
-	play.Steps = []PlannedStep{ownStep("missed cleanup", "cleanup", func(s *stepRun) Action {
-		return lostCleanupAction{s: s, cleanups: operation.lostCleanups, hosts: affected, settled: past.Settled}
-	})}
-	p.Plays = append(slices.Clip(p.Plays), play)
+	step := ownStep("missed cleanup", missedCleanup, func(*stepRun) Action { return lostCleanupAction(operation.lostCleanups) })
+	p.Plays = append(slices.Clip(p.Plays), PlannedPlay{
+		Name: "missed cleanups", Group: "all", Batches: [][]string{hosts}, OnFailure: "continue",
+		Finally: []PlannedStep{step}, vars: p.Hosts, runsLast: true,
+	})
 }
 
 // hasStartedHookOn reports whether an attempt has started a hook on a host that needs a cleanup.
@@ -79,35 +73,13 @@ func (p *Past) hasStartedHookOn(host string, operation *Plan) bool {
 	return false
 }
 
-// lostCleanupAction says which cleanups the user has to do by hand on its host.
-type lostCleanupAction struct {
-	s        *stepRun
-	cleanups []string
-	hosts    []string // All of these hosts need the cleanups.
-	settled  []string // The user has already named these steps with --done.
-}
+// lostCleanupAction has the IDs of the cleanups that the user has to do by hand on its host.
+type lostCleanupAction []string
 
 // Check implements Action.
 func (a lostCleanupAction) Check(context.Context, Probe) (Result, error) {
-	s := a.s
-	problem := display.Message("an earlier attempt has run the hooks at before_host, but this cleanup cannot run with its playbook: %s",
-		strings.Join(a.cleanups, ", "))
-	if s.plan.Run.Plan {
-		return Result{Warnings: []string{problem}}, nil
-	}
-	if s.isRepair { // An error would keep the repair from its next step.
-		return Result{Findings: []Finding{{What: problem, Cure: display.Message("this run has not done that cleanup; do it by hand, unless you already have")}}}, nil
-	}
-	done := slices.Clone(a.settled)
-	for _, host := range a.hosts {
-		for _, id := range a.cleanups {
-			done = appendNew(done, host+"/"+id)
-		}
-	}
-	again := s.plan.resumeWith(s.Lock.Flag, "--done", done...)
-	if s.undoes != "" {
-		again = command.New("rollback", s.undoes).With("--done", done...).Add(command.Split(s.Lock.Flag)...).String()
-	}
-	s.h.dirty = true
-	return Result{}, errors.New(display.Message("%s; do it by hand, then say so: %s", problem, again))
+	return Result{Findings: []Finding{{
+		What: display.Message("an earlier attempt has run the hooks at before_host, but this cleanup cannot run with its playbook: %s", strings.Join(a, ", ")),
+		Cure: display.Message("this run has not done that cleanup; do it by hand, unless you already have"),
+	}}}, nil
 }

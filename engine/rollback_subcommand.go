@@ -75,7 +75,7 @@ func (p *Plan) Undoing(u Undo) *Plan {
 	out.past.unusedAnswers = slices.Clone(u.Past.Settled)
 	at := slices.IndexFunc(p.Plays, func(play PlannedPlay) bool { return play.index(u.Files) >= 0 })
 	if u.Plan != nil {
-		defer out.nameLostCleanups(u.Plan, &u.Past, p.HostNames()) // Its play has to be the last one.
+		out.nameLostCleanups(u.Plan, &u.Past, p.HostNames())
 	}
 	if at < 0 {
 		out.closeOpenPlays(u)

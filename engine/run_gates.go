@@ -37,7 +37,7 @@ func (p *Plan) plannedGates() (gates []plannedGate) {
 func (s *stepRun) heldBack() (reason string, steps guarded) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.places.postponed != "" && !s.inFinally() {
+	if s.places.postponed != "" && !s.inFinally() && !s.step.readsDates {
 		return s.places.postponed, restOfRun
 	}
 	for _, gate := range s.gates {

@@ -20,10 +20,9 @@ func PostponeSpec() engine.Spec {
 		Scope:     engine.ScopeAnyHost,
 		Summary:   "leave the work on this host to a later run, without an error",
 		Doc: `For days and times, use maintenance-window. For any other reason to wait, give this
-step a condition (when). If it is true, the other steps of the play are skipped on
-this host, except those in finally. If only other gates follow in its play, or
-nothing, the later plays are skipped too. The plan and the report show the reason,
-and the exit code is 0. See docs/gates.md.
+step a condition (when). If it is true, the later steps and plays are skipped on
+this host, except finally of its play. The plan and the report show the reason. The
+exit code is 3, or 0 with --unattended. See docs/gates.md.
 
 The step must come before the steps that change the host, so that no host is left
 half done. For the same reason a resumed run does not postpone a play that has

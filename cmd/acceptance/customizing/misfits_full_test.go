@@ -79,6 +79,24 @@ insert:
 	}
 }
 
+// TestRepairStartsNoDrainWithoutItsCleanup has a site whose cleanup only fits a renewal.
+func TestRepairStartsNoDrainWithoutItsCleanup(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewCustomized(t)
+	nodetest.Put(t, s.Site, `version: 1
+insert:
+- {at: before_host, steps: [{id: drain, action: write-file, with: {dest: /srv/drained, text: x}}]}
+- {at: always_after_host, steps: [{id: uncordon, action: write-file, with: {dest: /srv/uncordoned, text: "${steps.renew.changed}"}}]}
+`, 0o600)
+	require.NoError(t, os.Remove(s.Dir+"/m2/etc/kubernetes/pki/front-proxy-ca.crt"))
+	const refusal = "the cleanup uncordon cannot follow the hooks at before_host"
+	require.Contains(t, s.Exits(t, 2, "certbook", "run", "restore-ca", "-i", s.Inventory, "-f", s.Site, "--yes"), refusal)
+
+	require.Contains(t, s.Exits(t, 0, "certbook", "repair", "-i", s.Inventory, "-f", s.Site, "--yes", "--set", "renew_before=1d"), refusal)
+	require.FileExists(t, s.Dir+"/m2/etc/kubernetes/pki/front-proxy-ca.crt")
+	require.NoFileExists(t, s.Dir+"/m2/srv/drained")
+}
+
 func TestPlanGivesReasonsForForcedSteps(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewSandbox(t, sandbox.ValidFor, func(string) {})

@@ -162,6 +162,8 @@ func (l job) outcome(r result) error {
 		return &exitError{code: signalCode(r.signal), text: display.Message("interrupted; nothing was changed")}
 	case r.Outcome == launch.Interrupted:
 		return withNext(&exitError{code: signalCode(r.signal), text: display.Message("interrupted")}, r.Next...)
+	case r.Outcome.OK() && r.Report.HasMissedCleanup() && !r.Report.Run.Plan: // A node may still be drained.
+		return &exitError{code: 5}
 	case r.Outcome.OK() && r.Attention && !r.Report.Run.Plan:
 		return &exitError{code: r.attentionCode(), text: r.LastDays}
 	case r.Outcome == launch.Postponed && !l.forTimer && !r.Report.Run.Plan: // No later run comes by itself.
