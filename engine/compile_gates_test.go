@@ -2,6 +2,8 @@ package engine_test
 
 import (
 	"context"
+	"iter"
+	"slices"
 	"strings"
 	"testing"
 
@@ -132,6 +134,54 @@ insert:
 	}
 }
 
+// killedAtEachEvent yields the hosts and the log of a run that is killed at its first event, then at its second, and so on.
+func killedAtEachEvent(t *testing.T, plan *engine.Plan) iter.Seq2[*world, engine.Past] {
+	t.Helper()
+	whole := newWorld()
+	whole.runner().Run(t.Context(), plan, engine.Origin{})
+	return func(yield func(*world, engine.Past) bool) {
+		for last := range whole.events {
+			w := newWorld()
+			ctx, kill := context.WithCancel(t.Context())
+			var past engine.Past
+			w.emit = func(e engine.Event) error {
+				if len(w.events) > last+1 {
+					kill()
+					return context.Canceled
+				}
+				past.Add(e)
+				return nil
+			}
+			w.runner().Run(ctx, plan, engine.Origin{})
+			kill()
+			w.emit, w.events = nil, w.events[:min(last+1, len(w.events))]
+			clear(w.locks)
+			if !yield(w, past) {
+				return
+			}
+		}
+	}
+}
+
+// TestResumeInAFreezeFinishesOnlyTheHostsThatWereBegun has a playbook whose last play is the cleanup of its first.
+func TestResumeInAFreezeFinishesOnlyTheHostsThatWereBegun(t *testing.T) {
+	t.Parallel()
+	plays := strings.ReplaceAll(playsOnM2("steps: ["+drainStep+"]", "steps: ["+changeOfA+"]", "steps: ["+undrainStep+"]"), "hosts: m2", "hosts: [m1, m2], serial: 1")
+	frozen, err := compilerWithOverlay(t, plays, freezeOfSite).Compile()
+	require.NoError(t, err)
+	for w, past := range killedAtEachEvent(t, compile(t, plays)) {
+		logged := slices.Clone(w.events)
+		rep := w.runner().Run(t.Context(), frozen.Remaining(past), engine.Origin{})
+		require.NoError(t, rep.Err, w.did())
+		for _, host := range []string{"m1", "m2"} {
+			wasBegun := slices.ContainsFunc(logged, func(e engine.Event) bool { return e.Kind == engine.StepIntent && e.Host == host })
+			require.Equal(t, wasBegun, strings.Contains(w.did(), host+" say undrain"), w.did())
+			require.Equal(t, wasBegun, w.keys[host+"/a"] == "done", w.did())
+			require.Equal(t, !wasBegun, slices.Contains(rep.Postponed(), host), w.did())
+		}
+	}
+}
+
 // TestResumeWithALostCleanup kills a run that has no step for one of its cleanups at each of its events, and resumes it.
 func TestResumeWithALostCleanup(t *testing.T) {
 	t.Parallel()
@@ -145,29 +195,15 @@ func TestResumeWithALostCleanup(t *testing.T) {
 	second, err := documents.Compile()
 	require.NoError(t, err)
 
-	whole := newWorld()
-	whole.runner().Run(t.Context(), first, engine.Origin{})
-	for last := range whole.events {
-		w := newWorld()
-		ctx, kill := context.WithCancel(t.Context())
-		var past engine.Past
+	for w, past := range killedAtEachEvent(t, first) {
 		var owing []string
-		w.emit = func(e engine.Event) error {
-			if len(w.events) > last+1 {
-				kill()
-				return context.Canceled
-			}
-			if past.Add(e); e.Kind == engine.StepIntent && e.Step == "drain" {
+		for _, e := range w.events {
+			if e.Kind == engine.StepIntent && e.Step == "drain" {
 				owing = append(owing, e.Host)
 			}
-			return nil
 		}
-		w.runner().Run(ctx, first, engine.Origin{})
-		kill()
 		before := w.did()
-		w.emit, w.log = nil, nil
-		clear(w.locks)
-
+		w.log = nil
 		rep := w.runner().Run(t.Context(), second.Remaining(past), engine.Origin{})
 		did := before + " | " + w.did()
 		require.NotContains(t, w.did(), "say drain", did)

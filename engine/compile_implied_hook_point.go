@@ -118,6 +118,10 @@ func (c Compiler) playsToHold(playbook *schema.Playbook) (firstPlay string, host
 	return firstPlay, slices.Compact(hosts)
 }
 
+func (p *Plan) hasImpliedHookPoint() bool {
+	return slices.ContainsFunc(p.Plays, func(play PlannedPlay) bool { return play.isImplied })
+}
+
 func unusedPlayName(playbook *schema.Playbook, name string) string {
 	for slices.ContainsFunc(playbook.Plays, func(play schema.Play) bool { return play.Name.Value == name }) {
 		name = "gates " + name

@@ -40,6 +40,9 @@ func (s *stepRun) heldBack() (reason string, steps guarded) {
 	if s.places.postponed != "" && !s.inFinally() && !s.step.readsDates {
 		return s.places.postponed, restOfRun
 	}
+	if s.places.closed != "" && s.plan.hasImpliedHookPoint() && !s.inFinally() && !s.play.isImplied && !s.hasBegunHost(s.h.name) {
+		return s.places.closed, restOfRun // The playbook may have no before_host, whose opener would say that.
+	}
 	for _, gate := range s.gates {
 		if !s.isBehind(gate) {
 			continue
@@ -220,12 +223,21 @@ func (s *stepRun) hasHalfDoneHost() bool {
 			hosts = play.hostsFromBatchOf(s.h.name)
 		}
 		for _, host := range hosts {
-			if s.isHalfDone(host, play) {
+			if s.isHalfDone(host, play) || s.play.isImplied && s.hasBegunHost(host) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// hasBegunHost reports whether earlier attempts have acted on a host in any play of the playbook. A later play may be
+// the cleanup of that.
+func (x *execution) hasBegunHost(host string) bool {
+	return slices.ContainsFunc(x.plan.Plays, func(play PlannedPlay) bool {
+		at := x.plan.past.play(host, play.Name)
+		return (at.HasActed || at.OwesFinally) && !play.isImplied
+	})
 }
 
 // gateError is the error of a host that has only stopped at a gate. If anything fails there afterwards, such as the

@@ -56,6 +56,8 @@ type StepDecision struct {
 type PlayDecision struct {
 	// HasChanges is set if earlier attempts have changed something that was not reverted.
 	HasChanges bool
+	// HasActed is set if they have done that, or have run a harmless command that nothing has taken back.
+	HasActed bool
 	// Revertible is set if a failure of the resumed run rolls those changes back, too.
 	Revertible bool
 	// OwesFinally is set if finally has to run even if the resumed run does not reach the play.
@@ -159,6 +161,7 @@ func (d *decider) decideHost(plays []*Progress) {
 
 		d.out.Plays[PlayKey{p.Host, p.play}] = PlayDecision{
 			HasChanges:  p.HasChanges(),
+			HasActed:    slices.ContainsFunc(p.Steps, p.hasActed),
 			Revertible:  !p.stepsEnded && !laterPlayHasChanges,
 			OwesFinally: p.owesFinally && !p.nothingLeft,
 			StepsEnded:  p.stepsEnded,
