@@ -103,8 +103,9 @@ type Context struct {
 	// CallerDiagnoses leaves the symptoms among the findings of a report, for a caller that knows more than the hosts.
 	CallerDiagnoses bool
 
-	// Unattended, Excluded, BeyondLimit and Flags are those of [certs.Controller].
+	// Unattended, FindsHeld, Excluded, BeyondLimit and Flags are those of [certs.Controller].
 	Unattended  bool
+	FindsHeld   bool
 	Excluded    int
 	BeyondLimit func() *engine.Report
 	Flags       func(playbook string) (flags string, ok bool)
@@ -116,6 +117,7 @@ func Registry(c Context) engine.Registry {
 	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, BeyondLimit: c.BeyondLimit, Flags: c.Flags}
 	expiry.Restraint = c.Restraint
 	expiry.SudoUsers = c.SudoUsers
+	expiry.FindsHeld = c.FindsHeld
 	operator := basic.Operator{Ask: c.Ask, Unattended: c.Unattended, Yes: c.Yes, RealRun: c.RealRun}
 	renewal := renew.Operator{Unattended: c.Unattended || c.KeepsIssuers, NotForcing: c.NotForcing, Yes: c.Yes, ChangesIssuer: c.ChangesIssuer}
 	if c.RealRun {

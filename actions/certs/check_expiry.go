@@ -39,6 +39,7 @@ type CheckExpiry struct {
 	// These fields are copied from the Controller.
 	now        func() time.Time
 	unattended bool
+	findsHeld  bool
 	excluded   int
 	restraint  func(Need) advice.Advice
 	sudoUsers  []string
@@ -54,7 +55,9 @@ func (c Controller) CheckExpirySpec() engine.Spec {
 	return engine.Spec{
 		Conclude: c.conclude,
 		New: func(engine.Workspace) engine.Action {
-			return &CheckExpiry{now: c.Now, unattended: c.Unattended, excluded: c.Excluded, restraint: c.Restraint, sudoUsers: c.SudoUsers}
+			return &CheckExpiry{
+				now: c.Now, unattended: c.Unattended, findsHeld: c.FindsHeld, excluded: c.Excluded, restraint: c.Restraint, sudoUsers: c.SudoUsers,
+			}
 		},
 		Outputs:   Expiry{},
 		Logged:    true,
@@ -136,6 +139,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		out.Certificates = append(out.Certificates, describeCertificate(f, f.State(now, before), now))
 	}
 	out.EtcdHost = isEtcdHost
+	out.Held = host.held
 	out.Node = short(layout.Node.Name)
 	out.Dir = layout.RealCertificatesDir()
 	if !layout.Worker { // A worker has only the cluster's CA, and signs nothing.
@@ -177,6 +181,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 			a.unmanagedFindings(layout, unmanaged, now),
 			a.unclearUnitFindings(p, layout),
 			a.sanFindings(layout, found),
+			a.heldFindings(p, host.held),
 			host.otherDistributions,
 			keyFindings,
 			settingFindings(layout, found, wrongSettings),
@@ -196,6 +201,7 @@ type reading struct {
 	clock    node.Clock
 	examined examine.Examination
 	inMemory []kube.Found
+	held     []Held
 
 	otherDistributions []engine.Finding // These say that the host is a master of k3s, RKE2 or the like.
 
@@ -232,6 +238,10 @@ func (a *CheckExpiry) readCertificates(ctx context.Context, p engine.Probe, host
 		func() error { host.inMemory = node.InMemory(ctx, p, host.layout, kube.Components()...); return nil },
 		func() error { host.clock.CompareServers(ctx, p, host.layout); return nil },
 		func() error { a.askAhead(ctx, p, host.layout); return nil },
+	}
+	if a.findsHeld {
+		now := host.clock.Latest()
+		requests = append(requests, func() error { host.held = findHeld(ctx, p, host.layout, now); return nil })
 	}
 	if node.Outside(kube.Inventory(host.layout, nil)) {
 		requests = append(requests, func() error { host.otherDistributions = node.OtherCluster(ctx, p); return nil })

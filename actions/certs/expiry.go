@@ -51,6 +51,10 @@ type Expiry struct {
 
 	// WrongInAdminConf is the text of the finding about a setting that keeps a check from asking the API, or "".
 	WrongInAdminConf string `json:"-"`
+
+	// Held has the replaced certificates that processes still have. Only timers and rollouts look for them.
+	// They are not stored, because a process may be restarted at any time.
+	Held []Held `json:"-"`
 }
 
 // Certificate is one certificate of a host.

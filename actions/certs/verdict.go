@@ -20,6 +20,9 @@ type Controller struct {
 	Unattended bool             // A timer has started the run.
 	Excluded   int              // how many masters of the inventory --limit leaves out
 
+	// FindsHeld says to look for the replaced certificates that processes still have, as timers and rollouts do.
+	FindsHeld bool
+
 	// SudoUsers have started this process through sudo, or have installed a timer on this machine that way.
 	SudoUsers []string
 

@@ -18,6 +18,7 @@ import (
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
+	"certbook/actions/kube/cri"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/internal/contract"
@@ -222,12 +223,7 @@ func (a *VerifyCerts) reportNoComponents(ctx context.Context, p engine.Probe, la
 // gatherProofs asks the ports, the processes and the API server at the same time. processErr says why some or all
 // processes could not be checked. The rest of the proofs is good even then.
 func (a *VerifyCerts) gatherProofs(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (proofs Proofs, processErr error) {
-	var manifests []kube.Manifest
-	for _, component := range a.Components {
-		if m, exists := layout.Pods.Component(component); exists {
-			manifests = append(manifests, m)
-		}
-	}
+	manifests := a.manifests(layout)
 	var ports, processes []node.Use
 	requests := []func() error{
 		func() error { ports = portUses(ctx, p, layout, manifests, now); return nil },
@@ -257,6 +253,16 @@ func (a *VerifyCerts) gatherProofs(ctx context.Context, p engine.Probe, layout k
 	return proofs, processErr
 }
 
+// manifests returns those of the components that the host has.
+func (a *VerifyCerts) manifests(layout kube.Layout) (manifests []kube.Manifest) {
+	for _, component := range a.Components {
+		if m, exists := layout.Pods.Component(component); exists {
+			manifests = append(manifests, m)
+		}
+	}
+	return manifests
+}
+
 // portUses makes a handshake with each port of the components, all at the same time.
 func portUses(ctx context.Context, p engine.Probe, layout kube.Layout, manifests []kube.Manifest, now time.Time) []node.Use {
 	uses := []node.Use{} // The log has an empty list, and not null, for a host without components.
@@ -283,11 +289,7 @@ func (a *VerifyCerts) processUses(ctx context.Context, p engine.Probe, layout ku
 		return nil, err
 	}
 	manifests = slices.Concat(manifests, a.otherPodsThatRead(layout, runtime))
-	var components []string
-	for _, m := range manifests {
-		components = append(components, m.Component)
-	}
-	running, err := runtime.List(ctx, p, components...)
+	running, err := runtime.List(ctx, p, componentsOf(manifests)...)
 	if err != nil {
 		return nil, err
 	}
@@ -298,10 +300,7 @@ func (a *VerifyCerts) processUses(ctx context.Context, p engine.Probe, layout ku
 		if len(containers) == 0 && a.isOtherPod(m.Component) {
 			continue // Such a pod need not run, and then it uses no certificate.
 		}
-		// Without a container tool or a systemd unit, only the process in /proc tells when a component was started.
-		dependsOnProc := runtime.Tool == "" && m.Unit == ""
-		isMissingInProc := len(containers) > 0 && containers[0].Pid == 0
-		if dependsOnProc && isMissingInProc {
+		if hasUnknownAge(runtime, m, containers) {
 			unknownAge = fmt.Errorf("%s: %w", m.Component, runtime.Missing())
 			continue
 		}
@@ -312,6 +311,21 @@ func (a *VerifyCerts) processUses(ctx context.Context, p engine.Probe, layout ku
 		uses = append(uses, more...)
 	}
 	return uses, unknownAge
+}
+
+func componentsOf(manifests []kube.Manifest) (components []string) {
+	for _, m := range manifests {
+		components = append(components, m.Component)
+	}
+	return components
+}
+
+// hasUnknownAge reports whether a component runs, but nothing tells when it was started. Without a container tool or a
+// systemd unit, only the process in /proc does.
+func hasUnknownAge(runtime node.Containers, m kube.Manifest, containers []cri.Container) bool {
+	dependsOnProc := runtime.Tool == "" && m.Unit == ""
+	isMissingInProc := len(containers) > 0 && containers[0].Pid == 0
+	return dependsOnProc && isMissingInProc
 }
 
 // otherPodsThatRead returns the other static pods that read a certificate or kubeconfig, and that the runtime can list.

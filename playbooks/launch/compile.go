@@ -82,6 +82,7 @@ func (j *Job) actionContext(m mode) actions.Context {
 		HasLog:      j.cluster.hasLog,
 		RealRun:     !m.dryRun,
 		Unattended:  m.unattended,
+		FindsHeld:   j.isUnattended(m),
 		Excluded:    len(j.docs.ExcludedMasters()),
 		BeyondLimit: m.beyondLimit,
 		Restraint:   j.restraintOn,

@@ -47,12 +47,17 @@ func LastDays(now time.Time, lastKnown func() []HostCheck, reports ...*engine.Re
 			}
 		}
 	}
+	ofProcesses := all.heldInLastDays(now)
 	if len(hosts) == 0 {
-		return ""
+		return ofProcesses
 	}
 	slices.Sort(names)
-	return display.Message("certificates in use on %s have less than %s left: %s",
+	text := display.Message("certificates in use on %s have less than %s left: %s",
 		display.Names(hosts, most), display.Duration(kube.LastDays), display.Names(slices.Compact(names), 4))
+	if ofProcesses != "" {
+		return display.Message("%s; %s", text, ofProcesses)
+	}
+	return text
 }
 
 // inLastDays returns the names of the host's certificates that are in their last days, on disk or at a port.
@@ -66,6 +71,28 @@ func (h HostCheck) inLastDays(now time.Time) (names []string) {
 		}
 	}
 	return names
+}
+
+// heldInLastDays says which processes still have a replaced certificate that is in its last days, or returns "" if none has.
+func (o Overview) heldInLastDays(now time.Time) string {
+	var hosts, components []string
+	for _, h := range o.Hosts {
+		left := kube.LastDays
+		if h.FilesOnly {
+			left = h.overdueWithin()
+		}
+		for _, held := range h.Expiry.Held {
+			if held.End.Before(now.Add(left)) {
+				hosts, components = append(hosts, h.Host), append(components, held.Component)
+			}
+		}
+	}
+	if len(hosts) == 0 {
+		return ""
+	}
+	slices.Sort(components)
+	return display.Message("processes on %s still use old certificates that have less than %s left, and must be restarted: %s",
+		display.Names(slices.Compact(hosts), most), display.Duration(kube.LastDays), display.Names(slices.Compact(components), 0))
 }
 
 // agedUntil returns what was once read on the host, with the certificates that are due by now. It leaves out the
