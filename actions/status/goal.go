@@ -100,7 +100,6 @@ func goalOf(rep *engine.Report, origin engine.Origin, runs history.Runs, scope a
 
 // hasOnlyUnsavedChanges reports whether kubeadm has changed files in place, and no host has any other change.
 func hasOnlyUnsavedChanges(rep *engine.Report) bool {
-	isChange := func(s *engine.StepReport) bool { return s.Status == engine.StatusChanged && s.Effect == engine.Changes }
 	for _, host := range rep.Order {
 		if slices.ContainsFunc(rep.Steps[host], isChange) {
 			return false

@@ -16,18 +16,33 @@ func (c *Cluster) Wait(reason string, now time.Time) {
 	if c.Urgency(now) == certs.Urgent || len(c.Unfinished) > 0 || slices.ContainsFunc(c.route, isRepair) {
 		return
 	}
-	instead := advice.Manual(reason)
-	if first := slices.IndexFunc(c.nextSteps, changesCluster); first >= 0 {
-		c.nextSteps = append(slices.Clone(c.nextSteps[:first]), instead)
+	if slices.ContainsFunc(c.nextSteps, changesCluster) {
+		c.nextSteps = WaitInstead(c.nextSteps, reason)
 		c.Next = sentences(c.nextSteps)
 	}
-	for _, h := range c.Hosts {
-		replaceRuns(h.Findings, instead)
+	c.Hosts = slices.Clone(c.Hosts) // The stored status keeps its advice for the time after the halt.
+	for i, h := range c.Hosts {
+		c.Hosts[i].Findings = slices.Clone(h.Findings)
+		replaceRuns(c.Hosts[i].Findings, advice.Manual(reason))
 	}
 }
 
-// CanWait reports whether the cluster of a check or a plan is neither urgent nor damaged.
+// WaitInstead ends some advice before its first run, with the reason why the cluster has to wait.
+func WaitInstead(steps []advice.Advice, reason string) []advice.Advice {
+	first := slices.IndexFunc(steps, changesCluster)
+	if first < 0 {
+		return steps
+	}
+	return append(slices.Clone(steps[:first]), advice.Manual(reason))
+}
+
+// CanWait reports whether the cluster of a report is neither urgent nor damaged, and no run has left it changed.
 func CanWait(rep *engine.Report, now time.Time) bool {
+	for _, steps := range rep.Steps {
+		if slices.ContainsFunc(steps, isChange) && rep.Outcome != engine.OutcomeReverted {
+			return false
+		}
+	}
 	return overview.New(rep, now).Urgency() != certs.Urgent && !slices.ContainsFunc(rep.Route, isRepair)
 }
 
@@ -43,6 +58,10 @@ func WaitAfterCheck(check *engine.Report, reason string, now time.Time) bool {
 		replaceRuns(h.Findings, instead)
 	}
 	return true
+}
+
+func isChange(s *engine.StepReport) bool {
+	return s.Status == engine.StatusChanged && s.Effect == engine.Changes
 }
 
 func changesCluster(a advice.Advice) bool {

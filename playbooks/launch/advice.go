@@ -3,7 +3,9 @@ package launch
 import (
 	"maps"
 	"slices"
+	"time"
 
+	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/internal/command"
 	"certbook/playbooks/internal/nextstep"
@@ -19,6 +21,7 @@ func (j *Job) adviser() nextstep.Adviser {
 		adviser.Docs, adviser.SiteFiles = j.docs, j.siteFiles
 		adviser.Load = j.load
 	}
+	adviser.WhyWait = j.WhyWait
 	return adviser
 }
 
@@ -107,6 +110,20 @@ func (j *Job) addAdvice(r *Result, m mode) {
 	isOfRollout := j.cluster.opt.Fleet != "" && !j.earlier.isResumedByHand
 	isOnlyPlan := r.Report.Run.Plan && !m.unattended && !nextstep.HasUnreachableHost(r.Report)
 	r.Next = j.adviser().Next(end, !isOfRollout && !isOnlyPlan)
+}
+
+// WhyWait returns what to say instead of a command that would lead past a failed canary, or "". A cluster does not wait
+// if the report, which may be nil, shows that it is urgent or damaged, or that the run has already changed it.
+func (j *Job) WhyWait(rep *engine.Report) string {
+	o, in := j.cluster.opt, j.origin.Invocation
+	repairs := o.isRepair || advice.Run(in.Identity()).Runs(advice.Recover, advice.Restore)
+	if o.WhyWait == nil || o.continuesRun || repairs {
+		return ""
+	}
+	if rep != nil && !status.CanWait(rep, time.Now()) {
+		return ""
+	}
+	return o.WhyWait(in.Inventory)
 }
 
 // Scope returns what an advised command needs to work on all hosts of this job. Paths are as they were given.

@@ -122,5 +122,7 @@ func (c *Cluster) identity(ctx context.Context) *engine.Invocation {
 
 func (c *Cluster) publisher() monitoring.Publisher {
 	o := c.opt
-	return monitoring.Publisher{RunDir: o.RunDir, Metrics: o.Metrics, Channels: o.Notify, ChannelsErr: o.NotifyErr, Notices: o.Notices}
+	return monitoring.Publisher{
+		RunDir: o.RunDir, Metrics: o.Metrics, Channels: o.Notify, ChannelsErr: o.NotifyErr, Notices: o.Notices, WhyWait: o.WhyWait,
+	}
 }

@@ -55,6 +55,9 @@ type Options struct {
 	// Layout breaks a note about the old command into lines for Notices. If it is nil, the note is one line.
 	Layout func(note string) string
 
+	// WhyWait says why no advice may change the cluster of an inventory now, or returns "". It may be nil.
+	WhyWait func(inventory string) string
+
 	isRepair bool // 'certbook repair' starts the run.
 
 	precedesRenewal bool // The timer of a renewal starts the run, and publishes one result for both.

@@ -111,6 +111,21 @@ func TestLastDaysOfWhatIsOnlySeenAtAPort(t *testing.T) {
 	}
 }
 
+func TestLastDaysOfWhatAProcessStillHolds(t *testing.T) {
+	const ofProcess = "processes on m1 still use old certificates that have less than 10d left, and must be restarted: kube-scheduler"
+	holding := func(onDisk certs.Expiry, days int) certs.Expiry {
+		onDisk.Held = []certs.Held{{Component: "kube-scheduler", End: tonight.AddDate(0, 0, days)}}
+		return onDisk
+	}
+	fresh := apiServerIn(365, kube.OK)
+	for days, want := range map[int]string{-1: ofProcess, 9: ofProcess, 11: ""} {
+		require.Equal(t, want, LastDays(tonight, nil, readOnM1(holding(fresh, days))), "%d days", days)
+	}
+	require.Empty(t, LastDays(tonight, nil, readOnM1(holding(fresh, 9), fresh)), "a later step has restarted it")
+	require.Equal(t, "certificates in use on m1 have less than 10d left: apiserver; "+ofProcess,
+		LastDays(tonight, nil, readOnM1(holding(apiServerIn(9, kube.Due), 9))))
+}
+
 func TestLastDaysComeFromTheFirstReportThatHasTheHost(t *testing.T) {
 	due := readOnM1(apiServerIn(9, kube.Due))
 	require.Empty(t, LastDays(tonight, nil, readOnM1(apiServerIn(365, kube.OK)), due))

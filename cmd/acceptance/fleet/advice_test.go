@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"testing"
 
+	"certbook/actions/node/nodetest"
 	"certbook/cmd/internal/clitest"
 
 	"github.com/stretchr/testify/require"
@@ -55,6 +56,32 @@ func TestNoAdviceLeadsPastAFailedCanary(t *testing.T) {
 	require.NotRegexp(t, changes, saving.Out.String()+saving.Errors.String())
 	require.Contains(t, saving.Errors.String(), "has passed its canary, c1")
 	require.FileExists(t, g.path("plan.json"))
+
+	g.write("hold.yaml", "%s", "{version: 1, name: hold, insert: [{at: before_run, steps: [{id: hold, action: postpone, with: {reason: closed}}]}]}")
+	sent, notify := clitest.NotifyChannel(t)
+	for _, c := range []struct {
+		code int
+		args []string
+	}{
+		{4, []string{"check", "--unattended", "--notify", notify}},
+		{3, []string{"check", "--yes"}},
+		{3, []string{"-f", g.path("hold.yaml"), "--yes"}},  // It lacks the hook of the rollout, and is postponed.
+		{1, []string{"-f", g.path("smoke.yaml"), "--yes"}}, // It is rolled back.
+	} {
+		run := clitest.Prepare(t, append([]string{"run", "-i", g.path("c2/inventory.yaml"), "--run-dir", g.path("runs")}, c.args...)...)
+		run.Env = saving.Env
+		run.Starts(t)
+		require.Equal(t, c.code, run.Ends(t), c.args)
+		require.NotRegexp(t, changes, run.Out.String()+run.Errors.String(), c.args)
+		require.Contains(t, run.Out.String()+run.Errors.String(), "has passed its canary, c1", c.args)
+	}
+	require.Contains(t, nodetest.Text(t, sent), "has passed its canary, c1")
+	require.NotRegexp(t, changes, nodetest.Text(t, sent))
+
+	g.exits(0, "fleet", "run", file, "--limit", "c1", "--yes")
+	status := g.exits(3, "status")
+	require.NotContains(t, status, "has passed its canary")
+	require.Regexp(t, changes, status)
 }
 
 func TestStatusKnowsOfAnExpiredFleet(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/node/nodetest"
 	"certbook/cmd/internal/clitest"
+	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
 )
@@ -36,6 +37,27 @@ func TestTimerFailsEveryNightInTheLastDays(t *testing.T) {
 	s.Ends(0, timer...)
 	require.NotContains(t, nodetest.Text(t, sent), `"failed"`)
 	require.Regexp(t, `(?m)^certbook_check_success.* 1$`, nodetest.Text(t, metrics))
+}
+
+func TestTimerFailsInTheLastDaysOfWhatAProcessStillHolds(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 9*24*time.Hour, func(string) {})
+	sent, notify := clitest.NotifyChannel(t)
+	timer := []string{"run", "--unattended", "--notify", notify, "--set", "restart=none", "--set", "verify_served=false"}
+
+	for range 2 {
+		require.Contains(t, s.Ends(4, timer...), "must be restarted: kube-controller-manager, kube-scheduler")
+		require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m3", "ca.crt"), s.PKI("m3", "apiserver.crt"), 100))
+		require.Contains(t, nodetest.Text(t, sent), `"about":["failed"`)
+		require.NoError(t, os.Remove(sent))
+	}
+	s.Ends(0, "run", "--unattended") // It restarts them.
+	s.Ends(0, timer...)
+
+	s.Ends(0, append(timer, "--set", "force=true")...) // What they hold now lasts a year.
+	s.Ends(0, timer...)
+	require.NoError(t, os.RemoveAll(filepath.Join(s.Dir, "m2", engine.ReplacedDir)))
+	require.Contains(t, s.Ends(3, timer...), "restart kube-scheduler on this host")
 }
 
 // A closed gate of the masters also keeps a run from reading the hosts that come after them.

@@ -14,7 +14,6 @@ import (
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/evidence"
-	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/playbooks/launch"
 	"certbook/schema"
@@ -133,10 +132,8 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 	}
 	reportNotRun(std, rep.Report)
 	l.Diagnose(rep.Result)
-	if len(rep.Report.Route) > 0 { // A healthy cluster need not read the fleets.
-		if reason := l.waitsForCanary(rep); reason != "" && status.WaitAfterCheck(rep.Report, reason, time.Now()) {
-			printDifferences(std, nil, []string{reason})
-		}
+	if reason := l.holdAdviceBack(rep); reason != "" {
+		printDifferences(std, nil, []string{reason})
 	}
 	v.next.scope, v.next.set, v.next.warn = l.Scope(), docs.Set, v.warn
 	noteWhatIsLacking(std, v.next.scope, rep.Report.Route)

@@ -109,6 +109,7 @@ func (j *fleetJob) open(args []string) (err error) {
 // readFleet makes the controller. Its Fleet is nil if the document has an error.
 func (j *fleetJob) readFleet() (err error) {
 	l := newJob(j.std, j.docs, j.options)
+	l.settings.WhyWait = nil // The fleet holds the advice back itself.
 	j.prompts, j.Controller = l.prompts, &standalone.Controller{Options: l.settings, Forks: j.conn.Forks}
 	j.Options.Forks = 0 // of the hosts in one cluster
 	if j.RunDir, err = filepath.Abs(j.runDir); err != nil {

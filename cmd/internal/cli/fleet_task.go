@@ -34,6 +34,7 @@ func fleetTaskCommand(std streams) *cobra.Command {
 			var out fleet.Report
 			l := newJob(std, docs, opt)
 			l.settings.Fleet = request.Fleet
+			l.settings.WhyWait = nil // The fleet holds the advice back itself.
 			_, _ = l.execute(cmd.Context(), false, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
 				out = work.Cluster{
 					Options: l.settings, Control: ctl, Resume: request.Resume,

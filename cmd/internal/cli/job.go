@@ -41,7 +41,7 @@ func newJob(std streams, docs documents, opt options) job {
 		Documents: docs.Documents, Connection: opt.conn.settings(prompts), RunDir: opt.runDir, Exchange: opt.exchange, Version: version(),
 		Name: opt.cluster, Yes: opt.yes, BreakLock: opt.breakLock, Queries: opt.queries, Terse: opt.forTimer,
 		SignKey: opt.sign.file, Metrics: opt.reporting.metrics, Notify: opt.reporting.channels, NotifyErr: opt.reporting.unreadable,
-		Prompter: prompts, Notices: prompts.out, Layout: std.layout,
+		Prompter: prompts, Notices: prompts.out, Layout: std.layout, WhyWait: whyWaitIn(opt.runDir),
 	}}
 }
 

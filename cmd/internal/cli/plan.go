@@ -6,10 +6,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"certbook/actions/evidence"
-	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/report"
 	"certbook/internal/command"
@@ -84,6 +82,7 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 		return err
 	}
 	rep := now.toApprove()
+	l.holdAdviceBack(rep)
 	var text bytes.Buffer
 	switch opt.output {
 	case "json":
@@ -155,11 +154,10 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 
 // whyPlanWaits returns what to say instead of a command that would lead past a failed canary, or "".
 func (l job) whyPlanWaits(rep result) string {
-	repairs := advice.Run(rep.Origin.Invocation.Identity()).Runs(advice.Recover, advice.Restore)
-	if repairs || !rep.HasStep(engine.StatusPlanned) || !status.CanWait(rep.Report, time.Now()) {
+	if !rep.HasStep(engine.StatusPlanned) {
 		return ""
 	}
-	return l.waitsForCanary(rep)
+	return l.WhyWait(rep.Report)
 }
 
 // toApprove returns the plan that is shown, saved and compared with a saved one: what a run does once its gates are

@@ -206,6 +206,7 @@ func (l job) finish(ctx context.Context, rep result) error {
 	if rep.LogErr != nil {
 		rep.Next = append([]string{advice.WritableDir(l.runDir)}, rep.Next[:min(1, len(rep.Next))]...)
 	}
+	l.holdAdviceBack(rep)
 	printErr := l.printReport(rep)
 	style := std.style(std.err, false)
 	l.printWhereToLook(rep)

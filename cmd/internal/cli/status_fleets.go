@@ -64,10 +64,25 @@ func reasonsToWait(fleets []standalone.Known) map[string]string {
 	return reasons
 }
 
-// waitsForCanary says so if the cluster of a result waits for a failed canary. Otherwise it returns "".
-func (l job) waitsForCanary(rep result) string {
-	fleets := standalone.KnownFleets(cmp.Or(runDirOfFleet(l.runDir), l.runDir))
-	return reasonsToWait(fleets)[resolved(rep.Origin.Invocation.Inventory)]
+// whyWaitIn returns the function that says so if the cluster of an inventory waits for a failed canary.
+func whyWaitIn(runDir string) func(inventory string) string {
+	return func(inventory string) string {
+		fleets := standalone.KnownFleets(cmp.Or(runDirOfFleet(runDir), runDir))
+		return reasonsToWait(fleets)[resolved(inventory)]
+	}
+}
+
+// holdAdviceBack takes the commands from the findings of a result that would lead past a failed canary. If there were
+// any, it returns what the findings say instead. The status has been saved by then, and keeps them for later.
+func (l job) holdAdviceBack(rep result) string {
+	if len(rep.Report.Route) == 0 { // A healthy cluster need not read the fleets.
+		return ""
+	}
+	reason := l.WhyWait(rep.Report)
+	if reason == "" || !status.WaitAfterCheck(rep.Report, reason, time.Now()) {
+		return ""
+	}
+	return reason
 }
 
 // runDirOfFleet returns the run directory in which a fleet has given one of its clusters this one, or "".

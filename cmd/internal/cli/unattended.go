@@ -51,6 +51,7 @@ func runUnattended(ctx context.Context, std streams, docs documents, opt options
 
 // finishUnattended prints the result of a timer's run or check, and returns the error for its exit code.
 func (l job) finishUnattended(ctx context.Context, cluster *launch.Cluster, r result) error {
+	l.holdAdviceBack(r)
 	switch {
 	case !r.Report.Run.Plan:
 		return l.finish(ctx, r)

@@ -23,6 +23,9 @@ type Publisher struct {
 	Channels    *notify.Config // may be nil
 	ChannelsErr error          // why there are no Channels, although the user has named some
 	Notices     io.Writer      // gets the faults, none of which stops a run
+
+	// WhyWait returns what a message says instead of a command that changes the cluster of an inventory, or "". It may be nil.
+	WhyWait func(inventory string) string
 }
 
 // Sent is what has become of the result of a run.
@@ -37,7 +40,7 @@ type Sent struct {
 func (p Publisher) Publish(ctx context.Context, found *status.Cluster, id string) Sent {
 	p.addFault(found, "cannot notify", p.ChannelsErr)
 	news := p.record(found)
-	sent := Sent{Message: found.Message(id, news)}
+	sent := Sent{Message: p.message(*found, id, news)}
 	recorded := len(found.Faults)
 	if p.Channels != nil {
 		sent.Events = p.deliver(ctx, found, sent.Message)
@@ -47,6 +50,19 @@ func (p Publisher) Publish(ctx context.Context, found *status.Cluster, id string
 	}
 	sent.HasFailed = len(found.Faults) > 0
 	return sent
+}
+
+// message returns the message about a result, or nil if there is nothing to say.
+func (p Publisher) message(found status.Cluster, id string, news []string) *notify.Message {
+	message := found.Message(id, news)
+	if message == nil || p.WhyWait == nil {
+		return message
+	}
+	if reason := p.WhyWait(found.Inventory); reason != "" {
+		found.Wait(reason, found.Checked)
+		return found.Message(id, news)
+	}
+	return message
 }
 
 // record saves the status and writes the metrics. It returns what [status.Store.SaveFor] does.

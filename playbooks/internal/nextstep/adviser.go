@@ -47,6 +47,9 @@ type Adviser struct {
 	// Restraint is that of [certs.Controller]. It may be nil.
 	Restraint func(certs.Need) advice.Advice
 
+	// WhyWait returns what to say instead of a command that changes the cluster of a report, or "". It may be nil.
+	WhyWait func(*engine.Report) string
+
 	Load procedure.Loader
 
 	// These are needed to compare the run with the procedures of its cluster. Without Docs, advice only has what was typed.
@@ -92,6 +95,13 @@ func (a Adviser) scope(in *engine.Invocation, settingsFor func(playbook string) 
 
 	scope.Settings = remembering(func(playbook string) advice.Settings { return advice.Settings(settingsFor(playbook)) })
 	return scope
+}
+
+func (a Adviser) whyWait(rep *engine.Report) string {
+	if a.WhyWait == nil {
+		return ""
+	}
+	return a.WhyWait(rep)
 }
 
 // remembering returns a function that finds the result for each playbook only once. Hundreds of hosts may advise the same.

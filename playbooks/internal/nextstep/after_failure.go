@@ -67,7 +67,11 @@ func (a Adviser) Next(end Ending, mayRetry bool) (lines []string) {
 		return nil
 	}
 	found := a.found(end)
-	for _, step := range found.Recommend(end.Report, a.Origin, end.Runs, a.Scope()) {
+	steps := found.Recommend(end.Report, a.Origin, end.Runs, a.Scope())
+	if reason := a.whyWait(end.Report); reason != "" {
+		steps = status.WaitInstead(steps, reason)
+	}
+	for _, step := range steps {
 		if mayRetry || !a.repeats(step, end.Report) {
 			lines = append(lines, step.ForUser().String())
 		}

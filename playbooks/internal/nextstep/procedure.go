@@ -118,6 +118,9 @@ func (a Adviser) withOldCommand(text string, c procedure.Comparison) string {
 		arguments := advice.Run(cmp.Or(old.Copy, in.Identity())).WithSettings(old).Arguments()[1:]
 		return display.Message("%s, roll out: %s", text, string(advice.Join(arguments...)))
 	}
+	if reason := a.whyWait(a.Seen()); reason != "" {
+		return display.Message("no other command is suggested for this cluster, because %s", reason)
+	}
 	run := advice.Run(in.Identity(), advice.LastingFor(in.Identity(), in.Set, advice.ForWork, advice.Permission, advice.ForRun)...)
 	run.Limit, run.BreakLock = in.Limit, a.BreakLock
 	return a.scope(in, func(string) procedure.Settings { return c.Old }).ForUser().Again(run).After(text).String()
