@@ -60,6 +60,15 @@ func TestTimerFailsInTheLastDaysOfWhatAProcessStillHolds(t *testing.T) {
 	require.Contains(t, s.Ends(3, timer...), "restart kube-scheduler on this host")
 }
 
+func TestProcessThatAHookHasRestartedHoldsNothing(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 9*24*time.Hour, func(string) {})
+	overlay := filepath.Join(s.Dir, "site.yaml")
+	nodetest.Put(t, overlay, `{version: 1, name: site, vars: {restart: none, verify_served: false}, insert: [{at: after_host, steps: [
+  {id: own, action: restart-container, with: {components: [kube-apiserver, kube-controller-manager, kube-scheduler], force: true}}]}]}`, 0o644)
+	require.NotContains(t, s.Ends(3, "run", "--unattended", "-f", overlay), "must be restarted") // The kubelet is left as it was.
+}
+
 // A closed gate of the masters also keeps a run from reading the hosts that come after them.
 func TestListedCertificateBehindAGateHasLastDays(t *testing.T) {
 	t.Parallel()
