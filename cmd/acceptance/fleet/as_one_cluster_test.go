@@ -77,6 +77,15 @@ func TestTimerOfAFleetFailsEveryNightInTheLastDays(t *testing.T) {
 	onFleet(3, "check")
 }
 
+func TestTimerOfAFleetNamesTheProcessesWithOldCertificates(t *testing.T) {
+	t.Parallel()
+	g := fleetOfOne(t, sandbox.ValidFor)
+	g.write("site.yaml", "%s", "{version: 1, vars: {restart: none, verify_served: false}}")
+	text := ends(t, 4, "fleet", "run", g.path("fleet.yaml"), "--unattended", "--all", "--run-dir", g.path("runs"))
+	require.Contains(t, text, "must be restarted: kube-controller-manager, kube-scheduler")
+	require.Contains(t, text, "The rollout of renew is complete.")
+}
+
 func TestFleetAdvisesTheRepairOfAnExpiredCluster(t *testing.T) {
 	t.Parallel()
 	g := fleetOfOne(t, -24*time.Hour)

@@ -173,12 +173,16 @@ func reportOf(r *launch.Result) fleet.Report {
 	}
 	if isHeld {
 		addHolds(&out, r)
+	} else if r.Err == nil && slices.ContainsFunc(found.Hosts, holdsOldCertificate) { // No date of the cluster shows that.
+		out.Reason = strings.TrimSpace(r.LastDays + "\n" + out.Reason)
 	}
 	if r.LogErr != nil {
 		out.Attention, out.Reason = true, cmp.Or(out.Reason, r.LogErr.Error())
 	}
 	return out
 }
+
+func holdsOldCertificate(h overview.HostCheck) bool { return h.Expiry != nil && len(h.Expiry.Held) > 0 }
 
 // addHolds adds to the report of a cluster that it is held back, until when, and whether that is urgent.
 func addHolds(out *fleet.Report, r *launch.Result) {
