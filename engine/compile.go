@@ -116,8 +116,8 @@ func (c Compiler) Compile() (*Plan, error) {
 		b.checkReplacedSteps()
 		b.checkUnusedVariables()
 		b.warnOfMissingPlaces(missing)
-		b.warnOfMisleadingTexts()
-		b.warnOfDoubts()
+		b.checkDoubts()
+		b.checkSerial()
 	}
 	return b.finish()
 }

@@ -91,7 +91,7 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 	}
 
 	addPasswords(b.plan.secrets, "steps."+step.ID, args)
-	b.checkCommands(step, args, bound)
+	recordCommands(step, args, bound)
 	decoder := schema.Decoder{Deferred: ev.deferredType}
 	action := step.spec.New(Workspace{})
 	decoder.Arguments(args, pos, argumentsOf(action))

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/engine/language"
 	"certbook/internal/command"
 	"certbook/schema"
 
@@ -238,38 +237,6 @@ func (c unusedCheck) otherDocuments() {
 			}
 			note := fmt.Sprintf("%s: variable %q is not used in playbook %q", pos, name, c.playbook.Name.Value)
 			c.plan.Unused = append(c.plan.Unused, note)
-		}
-	}
-}
-
-// warnOfMisleadingTexts warns of texts that are valid, but do not do what they seem to; see [language.Misleading].
-// It looks at the steps that are enabled, and at the variables that are read.
-func (b *builder) warnOfMisleadingTexts() {
-	var warnings []string
-	for _, step := range b.allSteps {
-		if step.Off != "" {
-			continue
-		}
-		for _, argument := range step.With {
-			warnings = append(warnings, language.Misleading(argument)...)
-		}
-		if step.Each != nil {
-			warnings = append(warnings, language.Misleading(step.Each.Value)...)
-		}
-		if step.When != nil {
-			warnings = append(warnings, language.MisleadingExpression(step.When.Value, step.When.Pos)...)
-		}
-	}
-	for name := range b.allReadVars() {
-		for _, value := range b.assignments[name] {
-			warnings = append(warnings, language.Misleading(value)...)
-		}
-	}
-	slices.Sort(warnings)
-	for _, text := range warnings {
-		b.warn(text)
-		if !b.errs.Empty() { // There will be no plan to carry the warning, and it may explain one of the errors.
-			b.errs.Add(schema.Pos{}, "%s", text)
 		}
 	}
 }

@@ -9,13 +9,10 @@ import (
 	"certbook/schema/display"
 )
 
-// This file warns of commands that would do something else in the user's shell.
+// This file keeps what package doubts has to know about the commands of a step.
 
-// checkCommands looks at the commands of a step. args has the values of the expressions that need no run.
-func (b *builder) checkCommands(step *PlannedStep, args map[string]schema.Value, bound *boundStep) {
-	if step.Off != "" {
-		return
-	}
+// recordCommands records the commands of a step. args has the values of the expressions that need no run.
+func recordCommands(step *PlannedStep, args map[string]schema.Value, bound *boundStep) {
 	for _, field := range schema.Fields(step.spec.Arguments()) {
 		if !field.Command {
 			continue
@@ -24,11 +21,11 @@ func (b *builder) checkCommands(step *PlannedStep, args map[string]schema.Value,
 		if stdin := args["stdin"]; stdin.Node != nil {
 			command.Stdin = stdin.Node.Value
 		}
-		if program := command.ProgramWithWildcard(); program != "" {
-			b.warn(display.Message("%s: no shell expands the wildcard here, so %s takes it as a part of the name; "+
-				"write [sh, -c, \"%[2]s ...\"]", args[field.Name].Pos(), program))
-		}
 		bound.usesDefaultKubeconfig = bound.usesDefaultKubeconfig || command.UsesDefaultKubeconfig()
+		if bound.commands == nil {
+			bound.commands = map[string]doubts.Command{}
+		}
+		bound.commands[field.Name] = command.WithoutLiterals(wordsOf(step.args[field.Name]))
 	}
 }
 

@@ -7,12 +7,11 @@ import (
 
 	"certbook/engine/internal/doubts"
 	"certbook/schema"
-	"certbook/schema/display"
 
 	"github.com/expr-lang/expr/types"
 )
 
-// This file warns of what is valid in the user's documents, but can hardly be meant. Package doubts judges the steps.
+// This file reports what is valid in the user's documents, but can hardly be meant. Package doubts judges the steps.
 
 // isShipped reports whether a position is in a document that is a part of the program.
 func isShipped(pos schema.Pos) bool {
@@ -25,10 +24,9 @@ func (b *builder) isOwn(pos schema.Pos) bool {
 	return !isShipped(pos) && !isCopied
 }
 
-func (b *builder) warnOfDoubts() {
-	if !b.errs.Empty() {
-		return
-	}
+// checkDoubts refuses the slips in the enabled steps and in the variables that they read, and warns of other doubts.
+func (b *builder) checkDoubts() {
+	var found []schema.Diagnostic
 	hostType, _ := b.allHostsType[types.Extra].(types.Map) // It is missing if no step has a host.
 	checker := doubts.Checker{
 		HostType:  hostType,
@@ -38,29 +36,56 @@ func (b *builder) warnOfDoubts() {
 		Steps:     map[string]schema.Step{},
 		Values:    b.publicValuesOf,
 		Ignores:   isShipped,
-		Warn:      b.warn,
+		Report:    func(doubt schema.Diagnostic) { found = append(found, doubt) },
 	}
 	for step := range b.plan.allSteps {
 		checker.Steps[step.ID] = step.written
 	}
 	for step := range b.plan.allSteps {
-		if step.Off == "" {
-			checker.Step(step.written, schema.Fields(step.spec.Arguments()))
+		if step.Off != "" {
+			continue
+		}
+		decidesGate := step.spec.Postpones || step.spec.IsGate != nil || step.isLookup // Every assertion counts here.
+		checker.Step(step.written, schema.Fields(step.spec.Arguments()), decidesGate)
+		for _, bound := range step.bounds() {
+			checker.Commands(step.written, bound.commands)
 		}
 	}
 	for _, play := range b.playbook.Plays {
 		checker.Play(play)
 	}
-	b.checkStepsAfterWrites(checker)
+	b.checkRestarts(checker)
 	checker.Groups()
 	for name := range b.allReadVars() {
 		checker.Variable(name)
 	}
+	b.reportDoubts(found)
 }
 
-// checkStepsAfterWrites checks the steps that may follow a change of files on one of their hosts. It leaves out those
-// in finally, which run after a rollback.
-func (b *builder) checkStepsAfterWrites(checker doubts.Checker) {
+// reportDoubts reports each doubt once. One in a variable is a slip if it is one for any step that reads it.
+func (b *builder) reportDoubts(found []schema.Diagnostic) {
+	type identity struct {
+		at      schema.Pos
+		message string
+	}
+	isRefused := map[identity]bool{}
+	for _, doubt := range found {
+		if id := (identity{doubt.Pos, doubt.Message}); !doubt.Minor && !isRefused[id] {
+			isRefused[id] = true
+			b.refuseNewRun(&doubt)
+		}
+	}
+	for _, doubt := range found {
+		if !isRefused[identity{doubt.Pos, doubt.Message}] {
+			doubt.Hint = "" // It is only for a slip.
+			b.warn(doubt.Line())
+		}
+	}
+}
+
+// checkRestarts checks the commands that restart services, and tells whether they may follow a change of files on one of
+// their hosts. It leaves out those in finally, which run after a rollback.
+func (b *builder) checkRestarts(checker doubts.Checker) {
 	hasNewFiles := map[string]bool{}
 	for _, play := range b.plan.Plays {
 		hosts := play.Hosts()
@@ -70,8 +95,8 @@ func (b *builder) checkStepsAfterWrites(checker doubts.Checker) {
 			if step.Off != "" {
 				continue
 			}
-			if isAfterWrite || writes {
-				checker.AfterWrite(step.written)
+			for _, bound := range step.bounds() {
+				checker.Restart(step.written, bound.commands, isAfterWrite || writes)
 			}
 			writes = writes || step.savesFiles()
 		}
@@ -95,27 +120,4 @@ func (b *builder) publicValuesOf(name string) []any {
 		}
 	}
 	return slices.Collect(maps.Values(byID))
-}
-
-// warnOfHostOrder warns if the hosts of a play take turns in another order than that of its list.
-func (b *builder) warnOfHostOrder(play schema.Play, batches [][]string) {
-	if len(play.Hosts) < 2 || !b.isOwn(play.Hosts[0].Pos) {
-		return
-	}
-	rank := map[string]int{} // by host: the index of the first name in the list that selects it
-	for i, name := range slices.Backward(play.Hosts) {
-		members, _ := b.Inventory.Members(name.Value)
-		for _, host := range members {
-			rank[host] = i
-		}
-	}
-	byRank := func(a, b string) int { return rank[a] - rank[b] }
-	for i := 1; i < len(batches); i++ {
-		earlier, later := slices.MaxFunc(batches[i-1], byRank), slices.MinFunc(batches[i], byRank)
-		if rank[earlier] > rank[later] {
-			b.warn(display.Message("%s: %s comes before %s, because hosts run in the order of their names; for another order, write several plays",
-				play.Hosts[0].Pos, earlier, later))
-			return
-		}
-	}
 }

@@ -20,6 +20,7 @@ func (b *builder) addPlay(play schema.Play) {
 	b.memo = b.findMemo()
 
 	hosts := b.hostsOfPlay(play)
+	b.checkHostOrder(play, hosts)
 	if b.selected != nil {
 		planned.excluded = slices.DeleteFunc(slices.Clone(hosts), func(name string) bool { return b.selected[name] })
 		hosts = slices.DeleteFunc(hosts, func(name string) bool { return !b.selected[name] })
@@ -29,7 +30,6 @@ func (b *builder) addPlay(play schema.Play) {
 	}
 	planned.Batches = play.Serial.Batches(hosts)
 	planned.isDivisible = mayDivide(play)
-	b.warnOfHostOrder(play, planned.Batches)
 	planned.maxFailures = b.maxFailures(play, planned.continues(), len(hosts))
 	planned.Steps = b.compileSteps(play.Steps, planned)
 	planned.Finally = b.compileSteps(play.Finally, planned)

@@ -60,7 +60,7 @@ func (b *builder) checkEmptyArguments(step schema.Step, spec Spec) {
 		fields := schema.Fields(spec.Arguments())
 		i := slices.IndexFunc(fields, func(f schema.Field) bool { return f.Name == strings.TrimSuffix(name, ":") }) // {names:} keeps its colon.
 		isWrittenNull := value.Node.Value != ""
-		hasOwnWarning := spec.Postpones && name == "open" // These are the hours of a maintenance window.
+		isRefused := spec.Postpones && name == "open" // Package doubts judges the hours of a maintenance window.
 		switch {
 		case i < 0:
 			var decoder schema.Decoder
@@ -70,7 +70,7 @@ func (b *builder) checkEmptyArguments(step schema.Step, spec Spec) {
 					b.reportSlip(problem)
 				}
 			})
-		case !isWrittenNull && !hasOwnWarning:
+		case !isWrittenNull && !isRefused:
 			b.warn(display.Message("%s: %s has no value, so it has its default; give it a value, or write null", value.Pos(), fields[i].Name))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/engine/internal/doubts"
 	"certbook/engine/internal/hooks"
 	"certbook/engine/internal/secret"
 	"certbook/engine/language"
@@ -203,6 +204,8 @@ type boundStep struct {
 	whenOrNil *language.Expression
 
 	usesDefaultKubeconfig bool // Its command runs kubectl or helm, and chooses no kubeconfig.
+
+	commands map[string]doubts.Command // By argument: its commands, without the words that are marked as meant.
 
 	// hostValues has those of exprs that read "host" and were evaluated before the run; see builder.canShare.
 	hostValues []evaluatedExpression

@@ -41,7 +41,13 @@ type Play struct {
 	Finally Steps `yaml:"finally" doc:"steps that always run on every host of a batch, even after a failure"`
 
 	Places              []Place // those that Steps and Finally declare, in their order
+	IsSerialWritten     bool    // The play itself has the key serial.
 	IsSerialFromOverlay bool    // An overlay has set Serial.
+}
+
+func (p *Play) unmarshal(d *Decoder, v Value) {
+	d.decodeStruct(v, reflect.ValueOf(p).Elem())
+	p.IsSerialWritten = v.has("serial")
 }
 
 // Step is one action with its arguments, condition, retries and timeout.

@@ -18,6 +18,13 @@ import (
 // Slips returns the typing mistakes that parsing has found. Those that are Minor may be meant, and deserve a warning.
 func (s *Source) Slips() []Diagnostic { return s.slips }
 
+// CutAtComment returns the slip of a value whose comment looks more like its lost end than like a remark. Only the
+// compiler knows whether a step takes that value for a text.
+func (v Value) CutAtComment() (slip Diagnostic, isCut bool) {
+	slip, isCut = v.Source.cutTexts[[2]int{v.Node.Line, v.Node.Column}]
+	return slip, isCut
+}
+
 const (
 	maxSlips = 100 // More of them in one document would tell its author nothing new.
 
@@ -28,17 +35,19 @@ var (
 	keyWithoutSpace  = lazy.Regexp(`^([\w.-]+)[:=](\S.*)$`)                     // mode:0644
 	lineWithoutSpace = lazy.Regexp(`^(-[^-\s\d]|[a-z_]+:[^\s/]|[a-z_]+:/[^/])`) // -haproxy, or mode:0644, but no URL
 	tightComment     = lazy.Regexp(`^( #[^\s#]| +#\d)`)                         // the end of "ticket #42", but no usual comment
+	remark           = lazy.Regexp(`^ +#\D\S*\s+\S`)                            // several words, as in "haproxy #our proxy"
 )
 
 // slipFinder compares the values of a document with its text. Add records an error, and warn a warning.
 type slipFinder struct {
 	Diagnostics
-	lines [][]rune
+	lines    [][]rune
+	cutTexts map[[2]int]Diagnostic
 }
 
 // findSlips records the slips of a document in its source. hasOnlyValues is true for a file of variables or a flag.
 func findSlips(top Value, hasOnlyValues bool) {
-	var f slipFinder
+	f := slipFinder{cutTexts: map[[2]int]Diagnostic{}}
 	for line := range strings.SplitSeq(string(top.Source.Data), "\n") {
 		f.lines = append(f.lines, []rune(line))
 	}
@@ -50,6 +59,7 @@ func findSlips(top Value, hasOnlyValues bool) {
 	if f.Empty() { // A shipped document is shared, and must not be written to.
 		return
 	}
+	top.Source.cutTexts = f.cutTexts
 	top.Source.slips = nil // It may have been parsed before.
 	for _, slip := range f.sorted() {
 		top.Source.slips = append(top.Source.slips, *slip)
@@ -107,11 +117,11 @@ func (f *slipFinder) visitMapping(mapping Value, in region) {
 		f.checkLoneTag(key)
 		switch isEmpty := value.IsNull() && value.Node.Value == ""; {
 		case isEmpty && (in == variables || in == freeForm):
-			f.checkEmptyEntry(key, previous, mapping, in)
+			f.checkEmptyEntry(key, value, previous, mapping, in)
 		case isEmpty && name == "when" && in == structure:
 			f.warn(key.Pos(), "when has no value, so the step has no condition; if you mean that, write when: null")
 		case isEmpty && in == structure && strings.HasPrefix(f.textAfter(key), ": #{"): // The settings of a host are commented out.
-			f.checkEmptyEntry(key, previous, mapping, in)
+			f.checkEmptyEntry(key, value, previous, mapping, in)
 		case isPlainText(value) && value.Node.Line > key.Node.Line && lineWithoutSpace().MatchString(value.Node.Value):
 			f.warn(value.Pos(), "this is one text; for a list or a mapping, put a space after the dash or the colon")
 		case name == "when" || name == "until":
@@ -130,7 +140,7 @@ func (f *slipFinder) checkLoneTag(v Value) {
 }
 
 // checkEmptyEntry reports a key without a value. previous is the value in front of it.
-func (f *slipFinder) checkEmptyEntry(key, previous, mapping Value, in region) {
+func (f *slipFinder) checkEmptyEntry(key, value, previous, mapping Value, in region) {
 	name := key.Node.Value
 	after, hasColon := strings.CutPrefix(strings.TrimLeft(f.textAfter(key), " \t"), ":")
 	isInBraces := mapping.Node.Style&yaml.FlowStyle != 0
@@ -139,7 +149,8 @@ func (f *slipFinder) checkEmptyEntry(key, previous, mapping Value, in region) {
 	case isInBraces && !hasColon && (followsValue || keyWithoutSpace().MatchString(name)):
 		f.Add(key.Pos(), "YAML takes this for a key without a value%s", slipInKey(name))
 	case tightComment().MatchString(after):
-		f.warn(key.Pos(), "%s has no value, because # begins a comment; put a value in quotes, and begin a real comment with # and a space", name)
+		slip := f.warn(key.Pos(), "%s has no value, because # begins a comment; put a value in quotes, and begin a real comment with # and a space", name)
+		f.recordCut(value, after, slip)
 	case hasColon && in == freeForm:
 		f.warn(key.Pos(), "%s has no value; indent what belongs to it, or write null", name)
 	}
@@ -181,8 +192,18 @@ func (f *slipFinder) checkQuotes(v Value, in region) {
 
 // checkComment warns of a text that has lost its end to a comment.
 func (f *slipFinder) checkComment(v Value) {
-	if isPlainText(v) && tightComment().MatchString(f.textAfter(v)) {
-		f.warn(v.Pos(), "this text ends at the #, which begins a comment; put a text with # in quotes, and begin a real comment with # and a space")
+	if after := f.textAfter(v); isPlainText(v) && tightComment().MatchString(after) {
+		slip := f.warn(v.Pos(), "this text ends at the #, which begins a comment; put a text with # in quotes, and begin a real comment with # and a space")
+		f.recordCut(v, after, slip)
+	}
+}
+
+// recordCut records that a value has lost its end. One word has not if it has a remark after it, or if it is a path or
+// a duration, as in "60d #default".
+func (f *slipFinder) recordCut(v Value, after string, slip Diagnostic) {
+	isProse := strings.Contains(v.Node.Value, " ")
+	if isProse || !remark().MatchString(after) && !strings.ContainsAny(v.Node.Value, "/0123456789") {
+		f.cutTexts[[2]int{v.Node.Line, v.Node.Column}] = slip
 	}
 }
 
@@ -191,13 +212,15 @@ func isPlainText(v Value) bool {
 	return v.Node.Kind == yaml.ScalarNode && v.Node.Style == 0 && v.Node.Tag == "!!str" && v.Node.Value != ""
 }
 
-func (f *slipFinder) warn(at Pos, format string, args ...any) {
-	f.Add(at, format, args...).Minor = true
+func (f *slipFinder) warn(at Pos, format string, args ...any) Diagnostic {
+	slip := f.Add(at, format, args...)
+	slip.Minor = true
+	return *slip
 }
 
 // textAt returns the first few characters at a position. A whole document may be one line.
 func (f *slipFinder) textAt(p Pos) string {
-	const length = 16
+	const length = 32
 	if p.Line < 1 || p.Line > len(f.lines) {
 		return ""
 	}

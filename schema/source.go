@@ -35,6 +35,8 @@ type Source struct {
 	form textForm // how Data was saved, once it is decoded
 
 	slips []Diagnostic // see Slips
+
+	cutTexts map[[2]int]Diagnostic // By the line and column of a value; see [Value.CutAtComment].
 }
 
 // shown returns a part of the document for use in a message.

@@ -80,7 +80,7 @@ func TestOutputsAreTrueOrUnknown(t *testing.T) {
 		{tooLong + "\nretry: {attempts: 1, until: steps.a.stdout not contains 'NotReady'}", "true", "truncated"},
 		{strings.Replace(tooLong, "}", ", failed_when: stdout contains 'NotReady'}", 1), "true", "failed_when"},
 		{notRun, `steps.a.stdout not contains "NotReady"`, "add when: steps.a.changed"},
-		{notRun, `hosts.m1.steps.a.stdout != "x"`, "did not run"},
+		{notRun, `hosts.m1.steps.a.stdout != "x\n"`, "did not run"},
 		{notRun + "\neach: [x, y]", `len(steps.a.stdout) == 0`, "has the other items"},
 		{notRun, `not (steps.a?.stdout contains "x")`, "did not run"},
 		{notRun, `not steps.a.changed || steps.a.stdout contains "x"`, ""},
@@ -180,12 +180,12 @@ func TestWarnings(t *testing.T) {
 		run + `{argv: [echo], failed_when: stdout != "ok"}`:                          "write trim(stdout)",
 		run + `{argv: [printf, ok], failed_when: stdout != "ok"}`:                    "",
 		run + "{argv: [echo, host.name]}":                                            "write ${host.name}",
-		run + "{argv: [echo, '/srv/{vars.first}.crt']}":                              "write ${vars.first}",
+		run + "{argv: [echo, '/srv/{vars.first}.crt']}\non_error: warn":              "write ${vars.first}",
 		run + "{argv: [cat, vars.yaml, run.sh, hosts.allow, item, '$${host.name}']}": "",
 		run + "{argv: [systemctl, reload haproxy]}":                                  "put a comma",
 		run + "{argv: [sh, -c, exit 1], creates: null}":                              "",
 		run + "{argv: [echo], harmless}":                                             "harmless has no value",
-		run + "\n  argv: [cat]\n  stdin: ticket #42":                                 "ends at the #",
+		run + "\n  argv: [cat]\n  stdin: ticket #a comment":                          "ends at the #",
 		run + "\n  argv: [cat]\n  stdin: ticket # a comment":                         "",
 		run + "\n  argv: [cat]\n  stdin: ticket\"":                                   "was not opened",
 		run + "\n  argv: [cat]\n  stdin: ticket\\n":                                  "only a newline",
@@ -206,7 +206,7 @@ func TestWarnings(t *testing.T) {
 		}
 	}
 	for hosts, count := range map[string]int{
-		"[m3, m1]\n  serial: 1": 1, "[m3, masters]\n  serial: [1, all]": 1, "[m3, m1]": 0, "[m1, masters, '!m2']\n  serial: 1": 0,
+		"[proxies-eu, masters]\n  serial: 1": 1, "[m3, m1]": 0, "[m1, masters, '!m2']\n  serial: 1": 0,
 		"[masters '!m3']\n  may_be_empty: true": 1,
 		"mastrs\n  may_be_empty: true":          1, "workers\n  may_be_empty: true": 0,
 	} {

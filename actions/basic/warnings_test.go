@@ -82,7 +82,7 @@ func TestAdviceForAWeekdayFindsIt(t *testing.T) {
 		"string(" + monday + ") in vars.days":    "ok",
 		"int(" + monday + ") * 80 in vars.ports": "ok",
 	} {
-		report := runSteps(t, "action: assert\nwith: {that: true}\nwhen: "+condition)
+		report := runSteps(t, "action: assert\nwith: {that: true}\non_error: warn\nwhen: "+condition)
 		assert.EqualValues(t, status, report.Steps["m1"][0].Status, condition)
 	}
 }
@@ -105,7 +105,7 @@ func TestWildcardThatNoShellExpandsGetsAWarning(t *testing.T) {
 		if program != "" {
 			want = `write [sh, -c, "` + program + ` ..."]`
 		}
-		plan := compileSteps(t, "masters", echo, "action: run-command\nwith: {"+with+"}")
+		plan := compileSteps(t, "masters", echo, "action: run-command\non_error: warn\nwith: {"+with+"}")
 		assertWarning(t, plan.Warnings, want, with)
 	}
 }

@@ -126,7 +126,8 @@ is restarted with systemctl. One of the four that the host lacks is skipped; if 
 certificates but none of them, the step fails. Another name that matches nothing is
 a warning, or is refused if it resembles a component of the host.
 
-Give the play serial: 1. The plan warns if etcd could lose its quorum without that.`,
+A play for several hosts needs serial: 1, or serial: all for a recovery. The plan
+warns if etcd could lose its quorum.`,
 		Example: `- id: restart
   action: restart-container
   with: {components: [kube-controller-manager, kube-scheduler]}

@@ -25,7 +25,7 @@ func TestMisspelledNames(t *testing.T) {
 		"vars.¦other":                        `no variable "other" for host "m1"`,
 		"vars.¦onw":                          `no variable "onw"; did you mean "own"?`,
 		"¦step.x.changed":                    `expression "step.x.changed": unknown name "step"; did you mean "steps"?`,
-		"¦$env.steps.x.changed":              `the name $env is not supported; ` + environmentHint,
+		"¦$env.steps.x.changed":              `the name $env is not supported; ` + EnvironmentHint,
 		"steps.x.status == ¦'chnged'":        `no step has the status "chnged"; did you mean "changed"?`,
 		`¦"done" != steps?.x?.status`:        `no step has the status "done" (known: ok, changed, failed)`,
 		"steps.x.status in ['ok', ¦'faild']": `no step has the status "faild"; did you mean "failed"?`,

@@ -12,10 +12,10 @@ import (
 
 // Authors write what a shell or Ansible would understand. This file says what to write instead.
 
-const (
-	escapeHint      = "to keep ${ as it is, write $${"
-	environmentHint = `a playbook cannot read the controller's environment; declare a variable, and pass the value as in --set NAME="$NAME"`
-)
+const escapeHint = "to keep ${ as it is, write $${"
+
+// EnvironmentHint says what to write instead of a lookup in the environment.
+const EnvironmentHint = `a playbook cannot read the controller's environment; declare a variable, and pass the value as in --set NAME="$NAME"`
 
 // shellExpansion matches what a shell accepts between ${ and }, such as f, f%.crt, 1, #list[@] or NAME:-default.
 var shellExpansion = lazy.Regexp(`^[#!]?(\w+|[@*?])(\[[@*\d]+\])?([:%#/^,=+-].*)?$`)
@@ -30,7 +30,7 @@ func hintAtShell(code string, d *schema.Diagnostics, first int) {
 	}
 	hint := "if this is meant for a shell, write $${" + code + "}"
 	if code == strings.ToUpper(code) {
-		hint += "; " + environmentHint
+		hint += "; " + EnvironmentHint
 	}
 	d.Each(func(problem *schema.Diagnostic) {
 		if first--; first < 0 {
@@ -50,7 +50,7 @@ func insteadOfName(name string, in Scope) string {
 	case hostSpellings[name] != "":
 		return "; write " + hostSpellings[name]
 	case slices.Contains(environmentNames, name):
-		return "; " + environmentHint
+		return "; " + EnvironmentHint
 	}
 	return suggest(name, in.Types)
 }

@@ -4,14 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/schema"
-	"certbook/schema/display"
 	"certbook/schema/lazy"
-
-	"gopkg.in/yaml.v3"
 )
 
-// Some texts are valid, but almost certainly do not do what their author expects.
+// This file finds what is written as in Ansible, such as {{ host.name }}, in a text that is not evaluated.
 
 var (
 	braces = lazy.Regexp(`\{\{-?\s*([^{}]*?)\s*-?\}\}`)
@@ -20,12 +16,14 @@ var (
 	ownName = lazy.Regexp(`(^|[\s(\[,])((host|hosts|groups|vars|steps|run|change|item)[.\[]|item$)`)
 
 	// jinjaVariable matches a name that may be followed by fields and filters.
-	jinjaVariable = lazy.Regexp(`^([A-Za-z_]\w*)((?:\.\w+)*)\s*(\|.*)?$`)
+	jinjaVariable = lazy.Regexp(`^([A-Za-z_]\w*)((?:\.\w+)*)(?:\[.*\][\w.]*)?\s*(\|.*)?$`)
 
-	positionalParameter = lazy.Regexp(`^\d$`)
-	environmentLookup   = lazy.Regexp(`\{\{\s*lookup\(\s*["'](ansible\.builtin\.)?env["']`)
+	environmentLookup = lazy.Regexp(`^lookup\(\s*["'](ansible\.builtin\.)?env["']`)
 
-	weekdayOrder = lazy.Regexp(`[<>]=?\s*["'](Mon|Tue|Wed|Thu|Fri|Sat|Sun)([a-z]*day)?[ "']`)
+	// goAction matches what only a Go template has between its braces: a field, a variable, or the end of a block.
+	goAction = lazy.Regexp(`(^|[\s(])[.$]|^end$`)
+
+	inQuotes = lazy.Regexp(`"[^"]*"`)
 )
 
 // goTemplateWords can stand alone in a Go template.
@@ -37,68 +35,50 @@ var hostSpellings = map[string]string{
 	"ansible_host": "host.addr", "group_names": "host.groups", "hostvars": "hosts",
 }
 
-// Misleading returns a warning for each text in a value that is written as in Ansible, such as {{ host.name }}, or
-// that orders names of weekdays. Go templates, such as {{.State}} for docker or kubectl, get no warning.
-func Misleading(v schema.Value) (warnings []string) {
-	if v.Node == nil || v.Secret() {
-		return nil
-	}
-	if v.Node.Kind != yaml.ScalarNode {
-		for _, child := range v.Node.Content {
-			warnings = append(warnings, Misleading(schema.Value{Node: child, Source: v.Source})...)
-		}
-		return warnings
-	}
-	if !strings.Contains(v.Node.Value, "{") {
-		return nil
-	}
-	pieces, _ := Split(v.Node.Value)
-	for _, p := range pieces {
-		if p.isCode {
-			warnings = append(warnings, MisleadingExpression(p.code, v.Pos())...)
-		}
-		if isNumber := p.isCode && positionalParameter().MatchString(p.code); isNumber && len(pieces) > 1 {
-			warnings = append(warnings, display.Message("%s: ${%s} is replaced by that number; for the argument of a script, write $${%[2]s}", v.Pos(), p.code))
-		}
-		if environmentLookup().MatchString(p.literal) {
-			warnings = append(warnings, display.Message("%s: lookup is not replaced, and stays in the text; %s", v.Pos(), environmentHint))
-		}
-		for _, match := range braces().FindAllStringSubmatch(p.literal, -1) {
-			if ours := ourSpelling(match[1]); ours != "" {
-				warnings = append(warnings, display.Message("%s: %s is not replaced, and stays in the text; write ${%s}", v.Pos(), match[0], ours))
-			}
-		}
-	}
-	return warnings
+// Braces is something between {{ and }} that looks like an expression of Ansible.
+type Braces struct {
+	Written string // It includes the braces.
+	Ours    string // This is our expression for it. It is empty for a lookup in the environment, which has none.
+
+	// IsKnown says that it uses a name of Ansible or of our expressions. Any other name, as in {{instance}}, may be
+	// meant for the program that gets the text.
+	IsKnown bool
 }
 
-// MisleadingExpression returns a warning if an expression orders names of weekdays, which compare by the alphabet.
-func MisleadingExpression(code string, at schema.Pos) []string {
-	if !strings.ContainsAny(code, "<>") || !weekdayOrder().MatchString(code) {
-		return nil
+// FindBraces returns Ansible's expressions in a text. It leaves out those of Go templates, such as {{.State}} for
+// docker or kubectl. hasGoTemplate says whether the text has one of these.
+func FindBraces(text string) (found []Braces, hasGoTemplate bool) {
+	for _, match := range braces().FindAllStringSubmatch(text, -1) {
+		inside := match[1]
+		switch ours, isKnown := ourSpelling(inside); {
+		case environmentLookup().MatchString(inside):
+			found = append(found, Braces{Written: match[0], IsKnown: true})
+		case ours != "":
+			found = append(found, Braces{Written: match[0], Ours: ours, IsKnown: isKnown})
+		case goAction().MatchString(inside):
+			hasGoTemplate = true
+		}
 	}
-	return []string{display.Message("%s: this compares names of weekdays by the alphabet, so Mon is between Fri and Sat; "+
-		"use the action maintenance-window", at)}
+	return found, hasGoTemplate
 }
 
 // ourSpelling returns our expression for what stands between {{ and }}, or "" if it may be a Go template.
-func ourSpelling(inside string) string {
-	if ownName().MatchString(inside) {
-		return inside
+func ourSpelling(inside string) (ours string, isKnown bool) {
+	if ownName().MatchString(inQuotes().ReplaceAllString(inside, `""`)) {
+		return inside, true
 	}
 	match := jinjaVariable().FindStringSubmatch(inside)
 	if match == nil || slices.Contains(goTemplateWords, match[1]) {
-		return ""
+		return "", false
 	}
 	name := match[1] + match[2]
-	if ours, known := hostSpellings[name]; known {
-		return ours
+	switch {
+	case hostSpellings[name] != "":
+		return hostSpellings[name], strings.Contains(name, "_") || name == "hostvars" // Other programs have a host too.
+	case name == Item:
+		return name, true
+	case slices.Contains([]string{".stdout", ".stderr", ".rc"}, match[2]):
+		return "steps.ID" + match[2], true
 	}
-	if name == Item {
-		return name
-	}
-	if slices.Contains([]string{".stdout", ".stderr", ".rc"}, match[2]) {
-		return "steps.ID" + match[2]
-	}
-	return "vars." + name
+	return "vars." + name, strings.HasPrefix(name, "ansible_")
 }

@@ -228,7 +228,7 @@ func (c *nameChecker) checkStatus(status, with ast.Node) {
 
 func (c *nameChecker) root(id *ast.IdentifierNode) {
 	if id.Value == "$env" { // it would hide dependencies
-		c.fail(id, "the name $env is not supported; %s", environmentHint)
+		c.fail(id, "the name $env is not supported; %s", EnvironmentHint)
 		return
 	}
 	if _, known := c.Types[id.Value]; known {

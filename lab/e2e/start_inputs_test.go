@@ -286,7 +286,7 @@ func TestCauseOfAFailedStart(t *testing.T) {
 		t.Run(d.name, func(t *testing.T) {
 			awaitAllComponents(t)
 			playbook := filepath.Join(t.TempDir(), "restart.yaml")
-			require.NoError(t, os.WriteFile(playbook, []byte(`{version: 1, name: restart, plays: [{name: restart, hosts: masters, on_failure: stop,
+			require.NoError(t, os.WriteFile(playbook, []byte(`{version: 1, name: restart, plays: [{name: restart, hosts: masters, serial: all, on_failure: stop,
   steps: [{id: restart, action: restart-container, with: {components: [`+d.component+`], force: true}}]}]}`), 0o644))
 			require.NoError(t, onLastMaster(t, d.script))
 			r := play(t, playbook)

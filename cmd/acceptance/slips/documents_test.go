@@ -54,7 +54,7 @@ func documents(t *testing.T) (all []document) {
 			case strings.HasPrefix(d.text, " "): // The reader appends this block to the one before it.
 				all[len(all)-1].text += d.text
 			case strings.HasPrefix(d.text, "- id:"):
-				d.text = "version: 1\nname: a\nplays:\n- name: a\n  hosts: masters\n  steps:\n  " + strings.ReplaceAll(d.text, "\n", "\n  ")
+				d.text = "version: 1\nname: a\nplays:\n- name: a\n  hosts: masters\n  serial: 1\n  steps:\n  " + strings.ReplaceAll(d.text, "\n", "\n  ")
 				all = append(all, d)
 			case d.has("version"):
 				if vars := varsSection.FindStringSubmatch(d.text); vars != nil { // The manual has no file for --vars of its own.

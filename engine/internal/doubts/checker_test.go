@@ -1,6 +1,7 @@
 package doubts
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -21,9 +22,9 @@ func warningsOf(t *testing.T, keys string) string {
 		Inventory: &schema.Inventory{},
 		Values:    func(variable string) []any { return map[string][]any{"version": {"v1.9.0"}}[variable] },
 		Ignores:   func(schema.Pos) bool { return false },
-		Warn:      func(text string) { warnings = append(warnings, text) },
+		Report:    func(doubt schema.Diagnostic) { warnings = append(warnings, doubt.Message) },
 	}
-	checker.Step(book.Steps()[0], []schema.Field{{Name: "message"}})
+	checker.Step(book.Steps()[0], []schema.Field{{Name: "message", Type: reflect.TypeFor[string]()}}, false)
 	return strings.Join(warnings, "\n")
 }
 

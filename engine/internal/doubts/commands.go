@@ -1,10 +1,13 @@
 package doubts
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
 
+	"certbook/schema"
+	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
@@ -19,7 +22,11 @@ var (
 
 	// laterValue matches an expression whose value only the run knows.
 	laterValue = lazy.Regexp(`\$\{[^}]*\}`)
-	wildcard   = lazy.Regexp(`^/.*(?:[*?]|\[.+\])`)
+
+	// withWildcard matches a path with a wildcard, but no flag, and no IPv6 address in the name of a directory.
+	withWildcard = lazy.Regexp(`^(?:[^-].*)?(?:[*?]|\[[^:]+\])`)
+
+	literalWord = lazy.Regexp(`^\$\{ *(?:"(?:\\.|[^"\\])*"|'[^']*') *\}$`)
 
 	needsNoCluster = lazy.Regexp(`^(?:completion|dependency|kustomize|lint|package|plugin|pull|repo|search|show|template)\b|--client\b(?:$|[^-])`)
 
@@ -33,19 +40,53 @@ type Command struct {
 	Stdin     string
 }
 
-// ProgramWithWildcard returns the name of the program if that works on files, and gets an absolute path with a
-// wildcard. Otherwise it returns "". Other programs, such as find or ssh, may well expand one themselves.
-func (c Command) ProgramWithWildcard() string {
-	program, arguments := programOf(c.Argv)
-	if !slices.Contains([]string{"rm", "cp", "mv", "chmod", "chown"}, program) {
-		return ""
+// WithoutLiterals returns the command without the words that are written as in ${"*"}. That says that they are meant.
+func (c Command) WithoutLiterals(written []string) Command {
+	if len(written) != len(c.Argv) { // The whole command is one expression.
+		return c
 	}
-	for _, argument := range arguments {
-		if wildcard().MatchString(laterValue().ReplaceAllString(argument, "value")) {
-			return program
+	c.Argv = slices.Clone(c.Argv)
+	for i, word := range written {
+		if literalWord().MatchString(word) {
+			c.Argv[i] = "value"
 		}
 	}
-	return ""
+	return c
+}
+
+// asLiteral says how to mark a word of a command as meant. The outer quotes are for YAML.
+func asLiteral(word string) string {
+	return "if you mean it, write '" + strings.ReplaceAll(fmt.Sprintf("${%q}", word), "'", "''") + "'"
+}
+
+// Commands checks the commands of a step on one host, by their arguments.
+func (c Checker) Commands(step schema.Step, commands map[string]Command) {
+	c.use = use{isStrict: isStrict(step)}
+	for name, command := range commands {
+		if program, pattern := command.wildcard(); program != "" && c.mayQuote(step.With[name]) {
+			c.reportAs(true, step.With[name].Pos(), display.Message("no shell expands the wildcard here, so %s takes it as a part of the name; "+
+				"write [sh, -c, \"%[1]s ...\"]", program), asLiteral(pattern))
+		}
+	}
+}
+
+// takesPaths are the programs that work on files, and expand no wildcard. Others, such as find, rsync or ssh, may.
+var takesPaths = strings.Fields("rm rmdir unlink shred cp mv ln install touch truncate chmod chown chgrp cat ls")
+
+// wildcard returns the name of a program that gets a path with a wildcard which nothing expands, and that path.
+// Otherwise both are "".
+func (c Command) wildcard() (program, pattern string) {
+	program, arguments := programOf(c.Argv)
+	if !slices.Contains(takesPaths, program) {
+		return "", ""
+	}
+	for i, argument := range arguments {
+		isPatternOfLs := program == "ls" && i > 0 && slices.Contains([]string{"-I", "--ignore", "--hide"}, arguments[i-1])
+		if !isPatternOfLs && withWildcard().MatchString(laterValue().ReplaceAllString(argument, "value")) {
+			return program, argument
+		}
+	}
+	return "", ""
 }
 
 // UsesDefaultKubeconfig reports whether the command, or one in its script, runs kubectl or helm without choosing

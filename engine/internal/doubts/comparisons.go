@@ -20,16 +20,37 @@ var (
 	placeholder   = lazy.Regexp(`^(?:\$\{|\{\{) *([a-z][\w.]*) *\}\}?$`)
 
 	// withoutNewline matches the commands that are known to print no newline at their end.
-	withoutNewline = lazy.Regexp(`printf|jsonpath|go-template|%\{|echo\W+-n|tr\W+-d|head\W+-c|curl|--raw`)
+	withoutNewline = lazy.Regexp(`printf|jsonpath|template|%\{|echo\W+-n|tr\W+-d|head\W+-c|jq\W+-\w*j|base64\W+-+d|curl|wget|--raw`)
+
+	weekdayOrder = lazy.Regexp(`[<>]=?\s*["'](Mon|Tue|Wed|Thu|Fri|Sat|Sun)([a-z]*day)?[ "']`)
 )
 
-// expression checks each comparison in an expression.
+// expression checks an expression, and the variables that it reads.
 func (c Checker) expression(code string, at schema.Pos) {
-	tree, err := parser.Parse(code)
-	if err != nil { // It has a ${...} that is replaced first.
+	tree := parse(code)
+	if tree == nil {
 		return
 	}
-	ast.Walk(&tree.Node, comparisons{c, code, tree, at})
+	if weekdayOrder().MatchString(code) {
+		c.report(at, display.Message("this compares names of weekdays by the alphabet, so Mon is between Fri and Sat; "+
+			"use the action maintenance-window"))
+	}
+	c.division(code, at)
+	uses := usesOfNodes(tree.Node, c.use)
+	ast.Walk(&tree.Node, comparisons{Checker: c, code: code, tree: tree, at: at, uses: uses})
+}
+
+// parse returns nil for an expression that is invalid, or has a ${...} that is replaced first.
+func parse(code string) *parser.Tree {
+	const maxLength = 16 << 10 // The compiler has refused a longer one, which could overflow the stack.
+	if len(code) > maxLength {
+		return nil
+	}
+	tree, err := parser.Parse(code)
+	if err != nil {
+		return nil
+	}
+	return tree
 }
 
 // comparisons visits the nodes of one expression.
@@ -38,14 +59,24 @@ type comparisons struct {
 	code string
 	tree *parser.Tree
 	at   schema.Pos
+	uses map[ast.Node]use
+
+	comparison *ast.BinaryNode // the node that is being checked
 }
 
 // Visit implements ast.Visitor.
 func (c comparisons) Visit(node *ast.Node) {
+	c.use = c.uses[*node]
+	c.follow(*node)
+	if number, isNumber := (*node).(*ast.IntegerNode); isNumber {
+		c.octalNumber(number)
+	}
 	n, ok := (*node).(*ast.BinaryNode)
 	if !ok {
 		return
 	}
+	c.comparison = n
+	c.capitalBooleans(n)
 	left, right := c.valuesOf(n.Left), c.valuesOf(n.Right)
 	switch n.Operator {
 	case "==", "!=":
@@ -71,9 +102,32 @@ func (c comparisons) Visit(node *ast.Node) {
 		c.order(n, n.Right, left)
 	case "??":
 		if group, isGroup := strings.CutPrefix(pathOf(n.Left), "groups."); isGroup {
-			c.groupName(group, c.code, c.at)
+			c.neverTrue(c.groupName(group, c.code), fmt.Sprintf("get(groups, %q)", group))
 		}
 	}
+}
+
+// neverEqual reports a doubt, unless it is "", by which the operands of the comparison never match. Whoever means that
+// can hide an operand in string(), whose value nothing here follows.
+func (c comparisons) neverEqual(doubt string, operand ast.Node) {
+	c.neverTrue(doubt, fmt.Sprintf("string(%s)", operand))
+}
+
+// neverTrue reports such a doubt. It is a slip if a match should close a gate. If a match should open it, the gate
+// holds, and its author may know better than the compiler. meant is what to write then, or "".
+func (c comparisons) neverTrue(doubt, meant string) {
+	if doubt == "" {
+		return
+	}
+	closes := c.use.closes
+	if c.comparison.Operator == "!=" {
+		closes = closes.negated()
+	}
+	hint := "as it is, this cannot close the gate in step " + c.step.ID.Value
+	if meant != "" {
+		hint += "; if you mean it, write " + meant
+	}
+	c.reportAs(closes&ifTrue != 0, c.at, doubt, hint)
 }
 
 // endOfWord matches a regular expression without flags that wants a word at the very end, such as ^active$.
@@ -84,7 +138,7 @@ func (c comparisons) equality(operand ast.Node, values []any) {
 	c.untrimmed(operand, textsOf(values))
 	if pathOf(operand) == "host.name" {
 		for _, name := range textsOf(values) {
-			c.hostName(name, c.code, c.at)
+			c.neverEqual(c.hostName(name, c.code), operand)
 		}
 	}
 }
@@ -94,11 +148,11 @@ func (c comparisons) membership(names []string, list string) {
 	for _, name := range names {
 		switch {
 		case list == "host.groups" && name == "all":
-			c.report(c.at, display.Message(`host.groups never has "all"; remove this comparison`))
+			c.neverEqual(display.Message(`host.groups never has "all"; remove this comparison`), c.comparison.Left)
 		case list == "groups", strings.HasSuffix(list, ".groups") && (strings.HasPrefix(list, "host") || list == ".groups"):
-			c.groupName(name, c.code, c.at)
+			c.neverEqual(c.groupName(name, c.code), c.comparison.Left)
 		case list == "hosts", strings.HasPrefix(list, "groups."):
-			c.hostName(name, c.code, c.at)
+			c.neverEqual(c.hostName(name, c.code), c.comparison.Left)
 		}
 	}
 }
@@ -118,9 +172,26 @@ func (c comparisons) untrimmed(operand ast.Node, texts []string) {
 	if id := match[1]; id != "" {
 		command = c.stepCalled(id, c.at)
 	}
-	if argv := command.With["argv"]; argv.Node == nil || !withoutNewline().MatchString(argv.String()) {
-		c.report(c.at, display.Message("%s keeps the newline at the end of the output, so it does not match a word; write trim(%s)", path, path))
+	doubt := display.Message("%s keeps the newline at the end of the output, so it does not match a word; write trim(%s)", path, path)
+	switch {
+	case command.With["argv"].Node == nil: // Nothing is known about the output of a plugin.
+		c.report(c.at, doubt)
+	case !withoutNewline().MatchString(c.commandLine(command)):
+		c.neverEqual(doubt, operand)
 	}
+}
+
+// commandLine returns the command of a step and its input, together with the variables that they read.
+func (c Checker) commandLine(step schema.Step) (line string) {
+	for _, value := range []schema.Value{step.With["argv"], step.With["stdin"]} {
+		if value.Node != nil {
+			line += value.String()
+		}
+	}
+	for _, value := range c.sourcesOf(line) {
+		line += value.String()
+	}
+	return line
 }
 
 // stepCalled returns the step that has an ID in the document of a position. An include may have renamed it.
@@ -145,8 +216,8 @@ func (c comparisons) types(comparison *ast.BinaryNode, left, right []any) {
 			twins = right
 		}
 		if kindOf(a) != "" && len(twins) > 0 && !slices.ContainsFunc(twins, hasType) {
-			c.report(c.at, display.Message("%s compares a %s with a %s, and these are never equal; write both with quotes, or both without",
-				comparison.String(), kindOf(a), kindOf(twins[0])))
+			c.neverTrue(display.Message("%s compares a %s with a %s, and these are never equal; write both with quotes, or both without",
+				comparison.String(), kindOf(a), kindOf(twins[0])), "")
 		}
 	}
 }
@@ -171,7 +242,7 @@ func (c comparisons) quotedExpression(operand ast.Node) {
 		code = "vars." + code
 	}
 	if c.isExpression(code) {
-		c.report(c.at, display.Message("%q is only a text here; write %s, without quotes", text.Value, code))
+		c.neverEqual(display.Message("%q is only a text here; write %s, without quotes", text.Value, code), operand)
 	}
 }
 

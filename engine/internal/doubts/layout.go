@@ -47,8 +47,14 @@ func isTwoWords(v schema.Value) bool {
 	return v.Node.Style == 0 && twoWords().MatchString(v.Node.Value)
 }
 
+// reportLostComma reports an item with two words. It is a slip if a gate looks for a host or group among the items.
 func (c Checker) reportLostComma(item schema.Value) {
-	c.report(item.Pos(), display.Message("these two words are one item of the list; put a comma between them, or quotes around them"))
+	isName := func(word string) bool {
+		_, exists := c.Inventory.Members(word)
+		return exists
+	}
+	isSlip := c.use.closes != never && slices.ContainsFunc(strings.Fields(item.Node.Value), isName)
+	c.reportAs(isSlip, item.Pos(), display.Message("these two words are one item of the list; put a comma between them, or quotes around them"), "")
 }
 
 // lostQuotes warns of a text that is meant to end with a newline.

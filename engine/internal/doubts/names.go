@@ -17,29 +17,33 @@ import (
 // usualGroups are the groups of the shipped playbooks, which an inventory may lack.
 var usualGroups = []string{"masters", "workers", "etcd"}
 
-// hostName warns of a name that should be a host's. code is the expression that has it.
-func (c Checker) hostName(name, code string, at schema.Pos) {
+// hostName returns the doubt about a name that should be a host's, or "". code is the expression that has it.
+func (c Checker) hostName(name, code string) string {
 	if _, isHost := c.Inventory.Hosts[name]; isHost {
-		return
+		return ""
 	}
 	if _, isGroup := c.Inventory.Groups[name]; isGroup {
-		c.report(at, display.Message("%q is a group, not a host; write (%q in host.groups)", name, name))
-	} else if meant := nearMiss(name, slices.Sorted(maps.Keys(c.Inventory.Hosts)), code); meant != "" {
-		c.report(at, display.Message("the inventory has no host %q; did you mean %q?", name, meant))
+		return display.Message("%q is a group, not a host; write (%q in host.groups)", name, name)
 	}
+	if meant := nearMiss(name, slices.Sorted(maps.Keys(c.Inventory.Hosts)), code); meant != "" {
+		return display.Message("the inventory has no host %q; did you mean %q?", name, meant)
+	}
+	return ""
 }
 
-// groupName warns of a name that should be a group's. code is the expression that has it.
-func (c Checker) groupName(name, code string, at schema.Pos) {
+// groupName returns the doubt about a name that should be a group's, or "". code is the expression that has it.
+func (c Checker) groupName(name, code string) string {
 	if _, isGroup := c.Inventory.Groups[name]; isGroup || slices.Contains(usualGroups, name) {
-		return
+		return ""
+	}
+	if _, isHost := c.Inventory.Hosts[name]; isHost {
+		return display.Message("%q is a host, not a group; write host.name == %q", name, name)
 	}
 	groups := append(slices.Sorted(maps.Keys(c.Inventory.Groups)), usualGroups...)
-	if _, isHost := c.Inventory.Hosts[name]; isHost {
-		c.report(at, display.Message("%q is a host, not a group; write host.name == %q", name, name))
-	} else if meant := nearMiss(name, groups, code); meant != "" {
-		c.report(at, display.Message("the inventory has no group %q; did you mean %q?", name, meant))
+	if meant := nearMiss(name, groups, code); meant != "" {
+		return display.Message("the inventory has no group %q; did you mean %q?", name, meant)
 	}
+	return ""
 }
 
 // Groups warns of a group in the inventory that is probably meant to be one of the usual ones.
@@ -59,10 +63,9 @@ func (c Checker) Groups() {
 
 // components warns of a misspelled component. Any name is valid, because a site may have static pods of its own.
 func (c Checker) components(list schema.Value) {
-	known := []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 	for _, item := range list.Items() {
 		name := item.Node.Value
-		if meant := nearMiss(name, known, ""); meant != "" && meant != name {
+		if meant := nearMiss(name, controlPlane, ""); meant != "" && meant != name {
 			c.report(item.Pos(), display.Message("%q is no component of kubeadm; did you mean %q?", name, meant))
 		}
 	}

@@ -40,8 +40,8 @@ func (c comparisons) search(comparison *ast.BinaryNode, known, items []any) {
 			continue
 		}
 		kind := kindOfType(reflect.TypeOf(item))
-		c.report(c.at, display.Message("%s compares a %s with a %s, and these are never equal; %s",
-			comparison.String(), wanted, kind, remedy(comparison, wanted, kind)))
+		c.neverTrue(display.Message("%s compares a %s with a %s, and these are never equal; %s",
+			comparison.String(), wanted, kind, remedy(comparison, wanted, kind)), "")
 		return
 	}
 }

@@ -19,9 +19,6 @@ var (
 	// firstPath matches the beginning of an expression such as vars.units, groups["lb"] or join(vars.units, ",").
 	firstPath = lazy.Regexp(`^(?:\w+\()*(vars|steps|groups|hosts?|run|change|item)(?:(?:\.|\[["'])(\w+)|$)`)
 
-	// brokenBraces matches ${a.b} with a character lost or wrong, and captures a.b.
-	brokenBraces = lazy.Regexp(`(?:(?:^|[^${%])\{|\$\(?)([a-z]+(?:\.\w+)+|item\})`)
-
 	wholeVariable = lazy.Regexp(`^\$\{ *vars\.(\w+) *\}$`)
 	wholeAnswer   = lazy.Regexp(`^ *(?:trim\()?steps\.(\w+)\.(stdout|body)\)? *$`)
 )
@@ -43,30 +40,31 @@ func scalars(v schema.Value) iter.Seq[schema.Value] {
 	}
 }
 
-// value checks the expressions in a value, and the texts that look like one.
+// value checks the expressions in a value, the texts around them, and the variables that they read.
 func (c Checker) value(v schema.Value) {
+	if v.Node == nil || v.Secret() {
+		return
+	}
 	for scalar := range scalars(v) {
+		if !c.mayQuote(scalar) {
+			c.followNamed(scalar.Node.Value)
+			continue
+		}
 		at := scalar.Pos()
 		check := func(code string, _ language.Places) (any, bool) {
 			c.expression(code, at)
 			c.skippedAnswer(code, at)
+			c.scriptArgument(code, scalar)
 			return "\x00", true // No pattern below matches this character.
 		}
 		keep := func(v schema.Value) *yaml.Node { return v.Node }
 		text := language.Interpolate(scalar, check, keep, new(schema.Diagnostics)).Node.Value
 		c.scheme(text, at)
-		candidates := []string{text}
-		for _, match := range brokenBraces().FindAllStringSubmatch(text, -1) {
-			candidates = append(candidates, strings.TrimSuffix(match[1], "}"))
-		}
-		if i := slices.IndexFunc(candidates, c.isExpression); i >= 0 {
-			c.reportText(candidates[i], candidates[i], at)
-		}
+		c.braces(text, at)
+		c.lostBrace(text, at)
+		c.cutText(scalar)
+		c.brokenName(scalar)
 	}
-}
-
-func (c Checker) reportText(text, code string, at schema.Pos) {
-	c.report(at, display.Message("%s is taken as text; for its value, write ${%s}", text, code))
 }
 
 // isExpression reports whether a text is an expression that begins with something that exists. Names of files, such as
@@ -111,16 +109,21 @@ func (c Checker) skippedAnswer(code string, at schema.Pos) {
 
 // items checks the list of each.
 func (c Checker) items(each schema.Value) {
+	decidesGate := c.use.closes != never
+	c.use.closes = never // The expressions that read an item check it for their own use.
 	c.value(each)
+	if !c.mayQuote(each) {
+		return
+	}
 	text := each.Node.Value
 	_, isGroup := c.Inventory.Groups[text]
 	switch {
 	case strings.HasPrefix(text, "groups."), strings.HasPrefix(text, "vars."), strings.HasPrefix(text, "steps."):
-		c.reportText(text, text, each.Pos())
+		c.reportText(decidesGate, text, text, text, each.Pos())
 	case len(itemsOf(c.Values(text))) > 0:
-		c.reportText(text, "vars."+text, each.Pos())
+		c.reportText(decidesGate, text, text, "vars."+text, each.Pos())
 	case isGroup && slices.Contains(usualGroups[:2], text): // etcd is also the name of a service.
-		c.reportText(text, "groups."+text, each.Pos())
+		c.reportText(decidesGate, text, text, "groups."+text, each.Pos())
 	}
 	c.list(each)
 	c.itemKeys(each)

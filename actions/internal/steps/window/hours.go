@@ -8,7 +8,6 @@ import (
 
 	"certbook/engine"
 	"certbook/schema"
-	"certbook/schema/display"
 )
 
 // name is what documents call the action.
@@ -92,9 +91,6 @@ func Warnings(plan *engine.Plan) []string {
 	var warnings []string
 	for _, step := range plan.StepsOf(name) {
 		with := step.Written.With
-		if open, isGiven := with["open"]; isGiven && open.IsNull() {
-			warnings = append(warnings, display.Message("%s: open is empty, so the window is always open, except in freezes; add hours, or remove open", open.Pos()))
-		}
 		if action, isKnown := step.Action.(*maintenanceWindow); isKnown {
 			zone, _ := parseZone(action.Zone) // The compiler has validated it.
 			if text := zoneWarning(zone); text != "" {

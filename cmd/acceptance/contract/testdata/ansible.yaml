@@ -227,7 +227,7 @@
 - name: words with spaces and stars
   module: command
   ansible: {argv: [cp, -p, M1/srv/source, "M1/srv/a b*"]}
-  with: {argv: [cp, -p, M1/srv/source, "M1/srv/a b*"]}
+  with: {argv: [cp, -p, M1/srv/source, '${"M1/srv/a b*"}']}
 - name: a failure
   module: command
   ansible: {argv: ["false"]}

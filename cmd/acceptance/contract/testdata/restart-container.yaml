@@ -34,7 +34,7 @@
   then: {with: {others: true}, restarts: [kube-vip]}
 - name: the quorum
   running: true
-  play: "hosts: masters"
+  play: "hosts: masters, serial: all"
   with: {components: [etcd]}
   warns: can restart 3 of 3 etcd members at once
 - {name: the name of a kubeconfig, with: {components: [controller-manager]}, refused: 'did you mean "kube-controller-manager"?'}
