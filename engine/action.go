@@ -19,6 +19,7 @@ import (
 // secret:"true" (it may hold a secret, because the action never makes it part of a command
 // line or a message). A list that is a program and its arguments has command:"true". For a step that it cannot
 // check yet, a plan shows the text or command that has subject:"true", and the tag verb of an argument that is set.
+// An argument with condition:"true" is evaluated like the step's when.
 // A field is a string, bool, int, float64, schema.Duration or
 // schema.Value, or a slice, map or struct of these.
 //

@@ -22,6 +22,7 @@ type Workspace struct {
 	Run, Step string
 	On        string // see PlannedStep.On
 	Host      string // the host for which the step runs; "" if it runs once for all hosts, or outside of a run
+	IsCleanup bool   // The step is in finally or at always_after_host, so it has to run even if an answer is incomplete.
 
 	replaced, scratch, parked string // see At
 

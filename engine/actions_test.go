@@ -300,7 +300,7 @@ func (a laterAction) Check(context.Context, engine.Probe) (engine.Result, error)
 func registry() engine.Registry {
 	all := engine.Registry{
 		"later":   {New: func(engine.Workspace) engine.Action { return &laterAction{} }, Postpones: true},
-		"omit":    {New: func(engine.Workspace) engine.Action { return &omitAction{} }, Outputs: seen{}},
+		"omit":    {New: func(engine.Workspace) engine.Action { return &omitAction{} }, Outputs: seen{}, Program: "omit"},
 		"give":    {New: func(engine.Workspace) engine.Action { return &giveAction{} }},
 		"take":    {New: func(engine.Workspace) engine.Action { return &takeAction{} }},
 		"command": {New: func(engine.Workspace) engine.Action { return &commandAction{} }, Anywhere: true, Outputs: seen{}},

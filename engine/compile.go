@@ -113,6 +113,7 @@ func (c Compiler) Compile() (*Plan, error) {
 		}
 		b.findGates()
 		b.checkDisabledSteps()
+		b.checkCleanupArguments()
 		b.checkReplacedSteps()
 		b.checkUnusedVariables()
 		b.warnOfMissingPlaces(missing)
@@ -195,6 +196,7 @@ func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*hooks.
 			loops:     map[string]*PlannedStep{},
 			secrets:   &secret.Set{},
 			outputs:   map[string]bool{},
+			isRepair:  c.IsRepair,
 
 			lostCleanups: c.LostCleanups,
 		},

@@ -244,12 +244,12 @@ func secretMisuse(argument, what, action string, allowed map[string]bool) string
 	return text + fmt.Sprintf("; pass it with %s, or in a file on the host that an earlier step has written that way", names)
 }
 
-// errorExplainer returns the error of an expression together with its likely cause.
-type errorExplainer func(*language.Expression, error) error
+// argumentFunc returns the value of an expression in the argument with a name.
+type argumentFunc func(name string, e *language.Expression, env map[string]any) (any, error)
 
 // action returns the step's action for a host during a run. env has what its expressions read. The secrets in
 // its arguments are added to known, so that events lose them.
-func (s *PlannedStep) action(run, host string, env map[string]any, known *secret.Set, explain errorExplainer) (Action, error) {
+func (s *PlannedStep) action(run, host string, env map[string]any, known *secret.Set, valueOf argumentFunc) (Action, error) {
 	bound := s.bound(host)
 	secretArgs := secretArguments(s.spec)
 	keepAsWritten := func(value schema.Value) *yaml.Node { return value.Node }
@@ -259,7 +259,7 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 	for _, name := range slices.Sorted(maps.Keys(s.args)) {
 		evaluate := func(code string, _ language.Places) (any, bool) {
 			e := bound.exprs[code]
-			value, err := evaluateRequired(e, env)
+			value, err := valueOf(name, e, env)
 			// The compiler cannot know that the output of a command contains a secret.
 			mayLeak := !e.Static() && !secretArgs[name]
 			switch {
@@ -267,10 +267,11 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 				known.Add(value)
 			case err == nil && mayLeak && known.Contains(value):
 				err = fmt.Errorf("arguments: %s", secretMisuse(name, fmt.Sprintf("the value of %q", code), s.Action, secretArgs))
+				if !isShipped(e.Pos) {
+					err = expressionError{err}
+				}
 			}
-			if err != nil && firstErr == nil {
-				firstErr = explain(e, err)
-			}
+			firstErr = cmp.Or(firstErr, err)
 			return value, true
 		}
 		args[name] = language.Interpolate(s.args[name], evaluate, keepAsWritten, &decoder.Diagnostics)
@@ -279,7 +280,7 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 		return nil, firstErr
 	}
 	addPasswords(known, "", args) // One may come from the output of a step.
-	workspace := Workspace{Run: run, Step: s.workspace, On: s.On, secrets: known}
+	workspace := Workspace{Run: run, Step: s.workspace, On: s.On, IsCleanup: s.isCleanup, secrets: known}
 	if !s.Once {
 		workspace.Host = host
 	}
@@ -297,14 +298,4 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 		err = expressionError{err}
 	}
 	return nil, err
-}
-
-// evaluateRequired evaluates an expression in an argument. A missing output of a step is an error, because the
-// action would otherwise run with an empty argument.
-func evaluateRequired(e *language.Expression, env map[string]any) (any, error) {
-	value, err := e.Eval(env)
-	if err == nil && value == nil && len(e.Requires) > 0 {
-		err = fmt.Errorf("%s: %q has no value", e.Pos, e.Text)
-	}
-	return value, err
 }

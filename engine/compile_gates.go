@@ -67,11 +67,6 @@ func (s *PlannedStep) isGate(precedesChanges bool) bool {
 	return s.spec.IsGate(s.written.With) && (precedesChanges || s.asks())
 }
 
-// mayBeUsersGate reports whether the step's action can be a gate, and the user has written the step or its condition.
-func (s *PlannedStep) mayBeUsersGate() bool {
-	return (s.spec.Postpones || s.spec.IsGate != nil) && (s.hasOwnCondition || !s.isBuiltIn())
-}
-
 // isBuiltIn reports whether the step is Certbook's and not the site's, even if it stands in a copy of its playbook.
 func (s *PlannedStep) isBuiltIn() bool { return isShipped(s.pos) || s.written.IsCopied }
 

@@ -87,6 +87,7 @@ func (b *builder) newPlannedStep(written schema.Step, spec Spec) *PlannedStep {
 			"without the lock, another run could change the cluster at the same time", step.Action)
 	}
 	b.linkToPlace(step)
+	step.isCleanup = b.isCleanup(step)
 	step.secrets = b.plan.secrets
 	step.hasOwnCondition = step.written.When != nil && b.isOwn(step.written.When.Pos)
 	return step
@@ -174,9 +175,6 @@ func (b *builder) newBoundStep(step *PlannedStep, written schema.Step, host Plan
 	}
 	if bound.when != nil && step.hasOwnCondition && !bound.when.Static() {
 		bound.whenInParts = divideCondition(*written.When, scope)
-	}
-	if bound.when != nil && step.mayBeUsersGate() {
-		bound.whenOrNil = b.compileExpression(written.When.Value, written.When.At, scope)
 	}
 	if written.Retry != nil && written.Retry.Until != nil {
 		own := types.Map{written.ID.Value: language.StepTypes(step.spec.Outputs)} // Only until may read the result of its own step.

@@ -212,7 +212,7 @@ func (f *foresight) wouldRun(ctx context.Context, s *stepRun) (bool, error) {
 	if err := f.resolve(ctx, s, when); err != nil {
 		return false, err
 	}
-	return when.EvalBool(s.source().values(when))
+	return s.source().holds(when, s.source().values(when))
 }
 
 // resolve checks the later steps whose results some expressions of a step read.

@@ -88,7 +88,7 @@ func (s *stepRun) conditionInAdvance() (holds, isKnown bool) {
 	if readsResults { // That host may not have those results yet.
 		return false, false
 	}
-	holds, err := when.EvalBool(s.values(when))
+	holds, err := s.holds(when, s.values(when))
 	return holds, err == nil
 }
 

@@ -59,6 +59,7 @@ type Plan struct {
 	secrets  *secret.Set
 	outputs  map[string]bool // names that expressions select, including outputs of steps
 	past     earlierAttempts
+	isRepair bool // see Compiler.IsRepair
 
 	lostCleanups []string // see Compiler.LostCleanups
 
@@ -166,6 +167,7 @@ type PlannedStep struct {
 	written schema.Step // as its document has it, without what a place adds
 
 	hasOwnCondition bool // The user has written its condition.
+	isCleanup       bool // It is in finally, or at always_after_host.
 
 	secrets *secret.Set // those of its plan, which complete its logged outputs
 
@@ -199,9 +201,6 @@ type boundStep struct {
 	exprs map[string]*language.Expression // the expressions in the arguments, by their text
 
 	whenInParts conditionPart // only for a condition that the user has written
-
-	// whenOrNil is the condition of a user's gate, without the conversion that makes false of a missing value.
-	whenOrNil *language.Expression
 
 	usesDefaultKubeconfig bool // Its command runs kubectl or helm, and chooses no kubeconfig.
 

@@ -259,7 +259,7 @@ func (s *stepRun) revertAllAttempts(ctx context.Context, a *appliedStep) (err er
 // arguments come from the documents, never from the log.
 func (s *stepRun) earlierAction(attempts []Attempt) (Applier, error) {
 	last := attempts[len(attempts)-1]
-	action, err := s.actionIn(last.Run)
+	action, err := s.actionIn(last.Run, s.earlierArgumentValue)
 	if err != nil && len(last.Replaced) > 0 {
 		// Files can be restored without any arguments, because the host has the list of them.
 		if restorer, ok := s.step.spec.New(Workspace{}).(Restorer); ok {

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"certbook/engine/internal/hooks"
-	"certbook/engine/language"
 	"certbook/schema/display"
 )
 
@@ -91,43 +90,6 @@ func (s *stepRun) mustFinishDespite(gate *PlannedStep) bool {
 func (x *execution) isHalfDone(host string, play PlannedPlay) bool {
 	at := x.plan.past.play(host, play.Name)
 	return (at.OwesFinally || at.HasChanges && at.Revertible) && !hooks.PrecedesWholeRun(play.place)
-}
-
-// warningsOfSkippedGate returns a warning if the step is a gate whose condition only counts as false because it has no
-// value. That may be an answer with an error, which lacks the field that would have closed the gate.
-func (s *stepRun) warningsOfSkippedGate() []string {
-	when := s.bound().whenOrNil
-	if when == nil || s.step.guarding == notAGate {
-		return nil
-	}
-	if value, err := when.Eval(s.source().values(when)); value != nil || err != nil {
-		return s.warningsOfOmittedOutputs(when)
-	}
-	return []string{display.Message("%s: the condition has no value, so the gate %s is open; if you mean that, write (%s) ?? false; "+
-		"with ?? true, the gate applies instead", when.Pos, s.step.ID, when.Text)}
-}
-
-// warningsOfOpenGate returns warnings if the step is a gate that has run, and may only be open for lack of an output.
-func (s *stepRun) warningsOfOpenGate(status Status, res Result) []string {
-	if s.step.guarding == notAGate || status != StatusOK || res.Postponed != "" {
-		return nil
-	}
-	return s.warningsOfOmittedOutputs(s.bound().expressions()...)
-}
-
-// warningsOfOmittedOutputs names the outputs of plug-ins that some expressions of an open gate take for empty.
-func (s *stepRun) warningsOfOmittedOutputs(exprs ...*language.Expression) (warnings []string) {
-	for _, e := range exprs {
-		if e.Static() {
-			continue
-		}
-		for _, name := range e.OmittedOutputs(s.source().values(e)) {
-			warnings = appendNew(warnings, display.Message("%s: the output %s has no value, because the plug-in has not printed it; "+
-				"it counts as empty, and the gate %s is open; let the plug-in print it, even if it is empty", e.Pos, name, s.step.ID))
-		}
-	}
-	slices.Sort(warnings)
-	return warnings
 }
 
 // passesGate reports whether the step is a gate that holds nothing back, because of [Runner.PassGates]. Certbook's

@@ -77,7 +77,7 @@ func openerSpec() Spec {
 
 // newOpener returns the action of a step that opens a place.
 func newOpener(s *stepRun) Action {
-	action, err := s.source().actionIn(s.plan.Run.ID)
+	action, err := s.source().actionIn(s.plan.Run.ID, s.source().argumentValue)
 	o, ok := action.(*opener)
 	if !ok {
 		return &opener{err: err}

@@ -9,7 +9,7 @@ import (
 func TestSkippedStepsHaveEmptyOutputs(t *testing.T) {
 	for code, want := range map[string]string{
 		"len(steps.x.have) > 0":                      "false",
-		"steps.x.have":                               "",
+		`join(steps.x.names, ",")`:                   "",
 		"hosts.m1.steps.x.count + 1":                 "1",
 		"len(steps.many.count)":                      "0",
 		"steps.x.count ?? 7":                         "7",

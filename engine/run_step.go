@@ -73,10 +73,16 @@ func (s *stepRun) run(ctx context.Context) {
 		return
 	}
 	for _, e := range bound.exprs {
-		if pendingStep := s.source().dependsOnPending(e); pendingStep != "" {
-			s.endPending(ctx, pendingStep, display.Message("its arguments depend on step %s", pendingStep))
-			return
+		pendingStep := s.source().dependsOnPending(e)
+		if pendingStep == "" {
+			continue
 		}
+		if err := s.source().skippedText(); err != nil {
+			s.endOnExpression(ctx, err)
+		} else {
+			s.endPending(ctx, pendingStep, display.Message("its arguments depend on step %s", pendingStep))
+		}
+		return
 	}
 	action, err := s.newAction()
 	lost, needsLostOutput := errors.AsType[*lostOutputError](err)
@@ -84,12 +90,11 @@ func (s *stepRun) run(ctx context.Context) {
 		s.skipAsDone(ctx) // The check cannot be repeated, but it has passed with that output.
 		return
 	}
-	if err == nil && s.machine().dialErr != nil {
-		err = fmt.Errorf("cannot reach it: %w", s.machine().dialErr)
-	}
 	switch {
 	case err != nil:
-		s.fail(ctx, err, Result{})
+		s.endOnExpression(ctx, err)
+	case s.machine().dialErr != nil:
+		s.fail(ctx, fmt.Errorf("cannot reach it: %w", s.machine().dialErr), Result{})
 	case s.plan.Run.Plan:
 		s.preview(ctx, action)
 	default:
@@ -152,9 +157,9 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 		s.fail(ctx, err, Result{})
 		return false
 	}
-	holds, err := when.EvalBool(source.values(when))
+	holds, err := source.holds(when, source.values(when))
 	if err != nil {
-		s.fail(ctx, source.explainExpression(when, err), Result{})
+		s.endOnExpression(ctx, source.explainExpression(when, err))
 	} else if !holds {
 		s.skipAsUnmet(when)
 	}
@@ -164,7 +169,7 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 // skipAsUnmet ends a step whose condition is false.
 func (s *stepRun) skipAsUnmet(when *language.Expression) {
 	source := s.source()
-	s.end(StatusSkipped, Event{Kind: StepSkipped, Message: source.whySkipped(when)}, Result{Warnings: s.warningsOfSkippedGate()})
+	s.end(StatusSkipped, Event{Kind: StepSkipped, Message: source.whySkipped(when)}, Result{})
 	s.h.reports[len(s.h.reports)-1].Unmet = s.step.hasOwnCondition && !source.isAtIdlePlace()
 }
 
@@ -190,16 +195,16 @@ func (s *stepRun) newAction() (Action, error) {
 	case s.step.original.isUndo():
 		return s.source().newUndoAction(s.step.original.attempts)
 	}
-	return s.source().actionIn(s.plan.Run.ID)
+	return s.source().actionIn(s.plan.Run.ID, s.source().argumentValue)
 }
 
 // actionIn returns the step's action with the workspace that the step has in the given run.
-func (s *stepRun) actionIn(run string) (Action, error) {
+func (s *stepRun) actionIn(run string, valueOf argumentFunc) (Action, error) {
 	exprs := slices.Collect(maps.Values(s.step.bound(s.h.name).exprs))
 	if err := s.checkLostOutputs(exprs...); err != nil {
 		return nil, err
 	}
-	return s.step.action(run, s.h.name, s.values(exprs...), s.secrets, s.explainExpression)
+	return s.step.action(run, s.h.name, s.values(exprs...), s.secrets, valueOf)
 }
 
 // event emits an event of the step.
@@ -229,7 +234,6 @@ func (s *stepRun) event(e Event) {
 
 // end records how the step has ended: for expressions, for the report, and with the event e for the log.
 func (s *stepRun) end(status Status, e Event, res Result) {
-	res.Warnings = withNew(res.Warnings, s.warningsOfOpenGate(status, res))
 	res, closed := s.applyGate(status, res)
 	result := &stepResult{status: status, tolerated: e.Tolerated, outputs: res.Outputs, noticed: res.Noticed, postponed: closed}
 	result.unknown = res.Unknown

@@ -73,6 +73,9 @@ func (expressionError) NeedsEdit() {}
 
 // explainExpression returns the error of an expression with its likely cause.
 func (s *stepRun) explainExpression(e *language.Expression, err error) error {
+	if errors.As(err, new(language.MissingFieldError)) { // It names its cause, and the next answer may have the field.
+		return err
+	}
 	explained := s.explainMissing(e, err)
 	lacksResult := errors.Unwrap(explained) != nil // The step that it reads may succeed in a resumed run.
 	if lacksResult || isShipped(e.Pos) {

@@ -116,7 +116,7 @@ func (s *stepRun) checkUntil(until *language.Expression, changed bool, res Resul
 	steps := maps.Clone(env["steps"].(map[string]any))
 	steps[s.step.documentID] = stepValues(s.step.spec, result)
 	env["steps"] = steps
-	holds, err := until.EvalBool(env)
+	holds, err := s.holds(until, env)
 	if err == nil && !holds {
 		err = fmt.Errorf("until %q is false", until.Text)
 	}

@@ -1,9 +1,11 @@
 package engine
 
 import (
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"certbook/engine/language"
 	"certbook/schema/display"
@@ -30,17 +32,27 @@ func (r *stepResult) unknownOutputs(spec Spec) map[string]language.Unknown {
 		switch {
 		case hasNoAnswer && isAnswer && r.items == nil:
 			unknown[name] = language.Unknown{Reason: display.Message("its step has failed; test steps.ID.failed first, or let a command succeed with its argument failed_when")}
-		case logged[name+omittedSuffix] == true:
-			unknown[name] = language.Unknown{IsOmitted: true}
 		case isLogged && value == nil && !mayBeNull: // See logUnknownOutputs.
 			unknown[name] = language.Unknown{Reason: display.Message("its step had nothing to do in the run that this one resumes")}
 		}
 	}
+	for key := range logged {
+		if path, isMark := strings.CutSuffix(key, omittedSuffix); isMark {
+			unknown[path] = language.Unknown{IsOmitted: true}
+		}
+	}
+	index := 0 // The lists of outputs only have the items that have run.
 	for _, item := range r.items {
 		for name, ofItem := range item.unknownOutputs(spec) {
-			if soFar, isUnknown := unknown[name]; !isUnknown || soFar.IsOmitted || !ofItem.IsOmitted {
+			if output, part, isPart := strings.Cut(name, "."); isPart {
+				unknown[fmt.Sprintf("%s.%d.%s", output, index, part)] = ofItem
+			} else if soFar, isUnknown := unknown[name]; !isUnknown || soFar.IsOmitted || !ofItem.IsOmitted {
+				ofItem.IsOfItem = true
 				unknown[name] = ofItem
 			}
+		}
+		if item.outputs != nil || item.status.hasSucceeded() {
+			index++
 		}
 	}
 	maps.Copy(unknown, r.unknown)
@@ -66,7 +78,8 @@ func (r *stepResult) markUnknownOutputs(spec Spec, values map[string]any) {
 // logUnknownOutputs changes the outputs for the log, so that a resumed run does not take an unknown one for empty.
 func logUnknownOutputs(logged map[string]any, unknown map[string]language.Unknown) {
 	for name, why := range unknown {
-		switch _, isLogged := logged[name]; {
+		output, _, _ := strings.Cut(name, ".")
+		switch _, isLogged := logged[output]; {
 		case isLogged && why.IsOmitted:
 			logged[name+omittedSuffix] = true
 		case isLogged:

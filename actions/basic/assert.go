@@ -11,7 +11,7 @@ import (
 
 // Assert fails unless a value is true.
 type Assert struct {
-	That      bool   `yaml:"that" required:"true" doc:"the condition, an expression: \"${steps.expiry.expired == 0}\""`
+	That      bool   `yaml:"that" required:"true" condition:"true" doc:"the condition, an expression: \"${steps.expiry.expired == 0}\""`
 	Attention bool   `yaml:"attention" doc:"make the step a gate: while the condition is false, the run waits for a person, with exit code 3"`
 	Message   string `yaml:"message" default:"the assertion does not hold" doc:"the message if it is false"`
 	Warning   string `yaml:"warning" doc:"an optional warning if it is true"`

@@ -39,6 +39,7 @@ type RunCommand struct {
 	result  CommandResult
 	unknown map[string]language.Unknown // the outputs in result that are missing or truncated; nil before the first try
 
+	isCleanup bool // see engine.Workspace
 	hasFailed bool // An attempt has not succeeded, so the path in Creates may be what it has left.
 
 	warnings []string // The first Check finds them.
@@ -55,7 +56,7 @@ type CommandResult struct {
 // RunCommandSpec describes the action run-command.
 func RunCommandSpec() engine.Spec {
 	return engine.Spec{
-		New:      func(w engine.Workspace) engine.Action { return &RunCommand{step: w.Step} },
+		New:      func(w engine.Workspace) engine.Action { return &RunCommand{step: w.Step, isCleanup: w.IsCleanup} },
 		Outputs:  CommandResult{},
 		Anywhere: true,
 		Verb:     "run",
@@ -143,7 +144,13 @@ func (a *RunCommand) judge(text string, out engine.Output) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	v, err := expr.Run(program, map[string]any{"rc": out.Code, "stdout": string(out.Stdout), "stderr": string(out.Stderr)})
+	env := map[string]any{"rc": out.Code, "stdout": string(out.Stdout), "stderr": string(out.Stderr)}
+	if !a.isCleanup {
+		if err := language.CheckAnswers(text, env); err != nil {
+			return false, err
+		}
+	}
+	v, err := expr.Run(program, env)
 	if err != nil {
 		return false, err
 	}

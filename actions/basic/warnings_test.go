@@ -22,31 +22,6 @@ func assertWarning(t *testing.T, warnings []string, want, input string) {
 	}
 }
 
-func TestGateWarnsOfAConditionWithoutAValue(t *testing.T) {
-	const (
-		gate    = "action: postpone\nwith: {reason: frozen}\nwhen: "
-		missing = `fromJSON("{}").frozen`
-		warning = "the condition has no value, so the gate a is open"
-	)
-	for step, want := range map[string]string{
-		gate + missing:                                                           "write (" + missing + ") ?? false",
-		gate + "vars.count > 0 && " + missing:                                    warning,
-		gate + "vars.flag || " + missing:                                         warning,
-		gate + "vars.servers[0].frozen":                                          warning,
-		gate + "(" + missing + ") ?? false":                                      "",
-		gate + missing + " == true":                                              "",
-		gate + "vars.flag && " + missing:                                         "",
-		gate + `fromJSON('{"a":false}').a`:                                       "",
-		echo + "\nwhen: " + missing:                                              "",
-		"action: assert\nwith: {that: false, attention: true}\nwhen: " + missing: warning,
-	} {
-		report := runSteps(t, step, "action: run-command\nwith: {argv: [lines, 1], harmless: true}")
-		require.NoError(t, report.Err, step)
-		assertWarning(t, report.Steps["m1"][0].Warnings, want, step)
-		assert.EqualValues(t, "changed", report.Steps["m1"][1].Status, step)
-	}
-}
-
 func TestSearchWarnsOfTypesThatAreNeverEqual(t *testing.T) {
 	const day = "date(run.started).Weekday()"
 	for condition, want := range map[string]string{

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 
 	"certbook/engine"
@@ -85,15 +86,44 @@ func (a *reader) Check(ctx context.Context, _ engine.Probe) (engine.Result, erro
 	return res, nil
 }
 
-// omittedOutputs returns the outputs that the plug-in has left out, or has printed as null.
+// omittedOutputs returns the outputs, and their parts, that the plug-in has left out or has printed as null.
 func (a *reader) omittedOutputs() map[string]language.Unknown {
 	omitted := map[string]language.Unknown{}
-	for _, output := range schema.Fields(a.outputsType) {
-		if a.printed[output.Name] == nil {
-			omitted[output.Name] = language.Unknown{IsOmitted: true}
+	addOmitted(omitted, "", a.outputsType, a.printed)
+	return omitted
+}
+
+// addOmitted adds the paths of the parts that a type declares, and that the printed value lacks.
+func addOmitted(omitted map[string]language.Unknown, prefix string, declared reflect.Type, printed any) {
+	addPart := func(name string, t reflect.Type, value any) {
+		if value == nil {
+			omitted[prefix+name] = language.Unknown{IsOmitted: true}
+		}
+		addOmitted(omitted, prefix+name+".", t, value)
+	}
+	mapping, _ := printed.(map[string]any)
+	switch declared.Kind() {
+	case reflect.Struct:
+		byName := map[string]any{}
+		for name, value := range mapping {
+			byName[strings.ToLower(name)] = value // The decoder ignores the case of names.
+		}
+		for field := range declared.Fields() {
+			name := field.Tag.Get("expr")
+			addPart(name, field.Type, byName[name])
+		}
+	case reflect.Map:
+		for name, value := range mapping {
+			if !strings.Contains(name, ".") { // A path cannot have such a key.
+				addPart(name, declared.Elem(), value)
+			}
+		}
+	case reflect.Slice:
+		list, _ := printed.([]any)
+		for i, value := range list {
+			addOmitted(omitted, prefix+strconv.Itoa(i)+".", declared.Elem(), value)
 		}
 	}
-	return omitted
 }
 
 // outputsOfApply returns all outputs as unknown, for a step that has had nothing to apply.
@@ -165,13 +195,8 @@ func (a *reader) setOutputs(text []byte) error {
 	if err := decode(text, a.outputs.Interface()); err != nil {
 		return fmt.Errorf("outputs: %w", err)
 	}
-	var values map[string]any
-	_ = json.Unmarshal(text, &values) // It has just been decoded as an object.
-	a.printed = map[string]any{}
-	for name, value := range values {
-		a.printed[strings.ToLower(name)] = value // The decoder ignores the case of names.
-	}
-	return nil
+	a.printed = nil
+	return json.Unmarshal(text, &a.printed)
 }
 
 // secrets returns the values of secret arguments, which the program may repeat in an error.

@@ -14,7 +14,9 @@ import (
 )
 
 const calendar = `"operations": ["check"], "outputs": {"properties": {
-	"frozen": {"type": "boolean"}, "state": {"type": "string"}, "count": {"type": "integer"}}}`
+	"frozen": {"type": "boolean"}, "state": {"type": "string"}, "count": {"type": "integer"}, "more": {"type": "object"},
+	"window": {"type": "object", "properties": {"open": {"type": "boolean"}}},
+	"days": {"type": "array", "items": {"type": "object", "properties": {"off": {"type": "boolean"}}}}}}`
 
 // gatedPlan returns a plan whose step today is a plug-in that prints an answer. A gate and a command follow it.
 func gatedPlan(t *testing.T, answer, gate string) engine.Compiler {
@@ -40,53 +42,67 @@ func runPlan(t *testing.T, documents engine.Compiler) []*engine.StepReport {
 		Emit: func(engine.Event) error { return nil },
 		Now:  time.Now,
 	}
-	report := runner.Run(t.Context(), plan, engine.Origin{})
-	require.NoError(t, report.Err)
-	return report.Steps["m1"]
+	return runner.Run(t.Context(), plan, engine.Origin{}).Steps["m1"]
 }
 
-func TestGateWarnsOfAnOmittedOutput(t *testing.T) {
-	postponeIf := func(when string) string { return "action: postpone, with: {reason: frozen}, when: '" + when + "'" }
-	const complete = `{"outputs": {"frozen": false, "state": "", "count": 0}}`
-	for _, c := range []struct {
-		gate, warning string
-		isClosed      bool
-	}{
-		{gate: postponeIf("steps.today.frozen"), warning: "the output frozen has no value"},
-		{gate: postponeIf("steps.today?.frozen"), warning: "the output frozen has no value"},
-		{gate: postponeIf(`steps.today.state == "frozen"`), warning: "the output state has no value"},
-		{gate: postponeIf("hosts.m1.steps.today.count > 0"), warning: "the output count has no value"},
-		{gate: "action: assert, with: {that: '${!steps.today.frozen}', attention: true}", warning: "the output frozen has no value"},
-		{gate: postponeIf("(steps.today.frozen) ?? false")},
-		{gate: postponeIf("(steps.today?.count ?? 0) > 0")},
-		{gate: postponeIf("steps.today.failed && steps.today.frozen")},
-		{gate: postponeIf("(steps.today.frozen) ?? true"), warning: "the output frozen has no value"},
-		{gate: postponeIf(`(steps.today.state ?? "frozen") == "frozen"`), warning: "the output state has no value"},
-		{gate: postponeIf("!(steps.today?.frozen ?? true)"), isClosed: true},
+func postponeIf(when string) string {
+	return "action: postpone, with: {reason: frozen}, when: '" + when + "'"
+}
+
+func TestConditionFailsOnAnOmittedOutput(t *testing.T) {
+	const complete = `{"outputs": {"frozen": false, "state": "", "count": 0, "window": {"open": true}, "days": [{"off": false}], "more": {"x": 0}}}`
+	for when, advice := range map[string]string{
+		"steps.today.frozen":               "write (steps.today.frozen ?? false)",
+		`steps.today["state"] == "frozen"`: `write (steps.today.state ?? "")`,
+		"hosts.m1.steps.today.count > 0":   "write (hosts.m1.steps.today.count ?? 0)",
+		"not steps.today.window.open":      "open ?? false)",
+		"any(steps.today.days, .off)":      " ?? ",
+		"steps.today.more.x == 1":          "x ?? 0)",
+		`any(gather("today.frozen"), #)`:   "let the plug-in print it",
 	} {
-		for _, answer := range []string{"", `{"outputs": {}}`, `{"outputs": {"frozen": null, "state": null}}`, complete} {
-			steps := runPlan(t, gatedPlan(t, answer, c.gate))
-			note := c.gate + " after " + answer
-			require.Equal(t, c.isClosed, steps[1].Postponed != "", note)
-			if c.warning == "" || answer == complete {
-				require.Empty(t, steps[1].Warnings, note)
-			} else {
-				require.Len(t, steps[1].Warnings, 1, note)
-				require.Contains(t, steps[1].Warnings[0], c.warning, note)
-			}
+		for _, answer := range []string{"", `{"outputs": {"frozen": null, "window": {}, "days": [{}], "more": {}}}`} {
+			gate := runPlan(t, gatedPlan(t, answer, postponeIf(when)))[1]
+			require.Equal(t, engine.StatusFailed, gate.Status, "%s after %s", when, answer)
+			require.Contains(t, gate.Reason, advice)
 		}
+		require.Equal(t, engine.StatusSkipped, runPlan(t, gatedPlan(t, complete, postponeIf(when)))[1].Status, when)
 	}
 }
 
-func TestOmittedOutputStillCountsAsEmpty(t *testing.T) {
-	for _, that := range []string{
-		`steps.today.frozen && steps.today.count == 0 && steps.today.state == ""`,
-		`(steps.today?.count ?? 7) == 0 && (hosts.m1.steps.today.state ?? "other") == ""`,
-		`steps.today?.count != nil`,
-		`!(string(keys(steps.today)) contains "unknown") && !(toJSON(hosts.m1.steps.today) contains "unknown")`,
-		`len(gather("today.count")) == 1`,
+func TestConditionMayExpectAnOmittedOutput(t *testing.T) {
+	for when, isClosed := range map[string]bool{
+		"steps.today.frozen ?? false":                   false,
+		"steps.today.frozen ?? true":                    true,
+		"steps.today.window.open ?? true":               true,
+		"steps.today.window?.open ?? true":              true,
+		"steps.today.window == nil":                     true,
+		`(steps.today.state ?? "frozen") == "frozen"`:   true,
+		"steps.today?.frozen":                           false,
+		"steps.today?.count > 0":                        false,
+		`"frozen" not in steps.today`:                   true,
+		`"frozen" in steps.today && steps.today.frozen`: false,
+		"steps.today.failed && steps.today.frozen":      false,
+		`string(keys(steps.today)) contains "unknown"`:  false,
 	} {
-		steps := runPlan(t, gatedPlan(t, `{"outputs": {"frozen": true}}`, "action: assert, with: {that: '${"+that+"}'}"))
-		require.Empty(t, steps[1].Warnings, "this step is no gate")
+		gate := runPlan(t, gatedPlan(t, `{"outputs": {}}`, postponeIf(when)))[1]
+		require.NotEqual(t, engine.StatusFailed, gate.Status, gate.Reason)
+		require.Equal(t, isClosed, gate.Postponed != "", when)
 	}
+}
+
+func TestConditionFailsOnWhatAnItemHasOmitted(t *testing.T) {
+	for when, status := range map[string]engine.Status{
+		"any(steps.many.frozen, #)":             engine.StatusFailed,
+		"any(steps.many.window, not .open)":     engine.StatusFailed,
+		"any(steps.many.frozen ?? [], #)":       engine.StatusSkipped,
+		"any(steps.many.window, .open ?? true)": engine.StatusOK,
+	} {
+		steps := "action: assert, with: {that: true}}, {id: many, action: calendar, each: [a, b]}, {id: last, " + postponeIf(when)
+		require.Equal(t, status, runPlan(t, gatedPlan(t, `{"outputs": {"window": {}}}`, steps))[4].Status, when)
+	}
+}
+
+func TestOmittedOutputIsEmptyInAnArgument(t *testing.T) {
+	const warning = `action: assert, with: {that: true, warning: '${steps.today.count}/${steps.today?.count ?? 7}/${steps.today.state}'}`
+	require.Equal(t, []string{"0/0/"}, runPlan(t, gatedPlan(t, `{"outputs": {"frozen": true}}`, warning))[1].Warnings)
 }

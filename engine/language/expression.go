@@ -192,20 +192,28 @@ const Fallback = "fallback environment"
 
 // Eval evaluates the expression in env. Errors begin with its position and text.
 func (e *Expression) Eval(env map[string]any) (any, error) {
+	v, _, err := e.eval(env)
+	return v, err
+}
+
+// eval also returns the environment from which the value or the error comes. That is nil if an output is unknown.
+func (e *Expression) eval(env map[string]any) (v any, used map[string]any, err error) {
+	plain := func(env map[string]any) map[string]any { return env }
 	if e.mayReadUnknownOutput(env) {
-		if _, err := e.tryUnknownOutputs(env); err != nil {
-			return nil, err
+		if err := e.tryUnknownOutputs(env); err != nil {
+			return nil, nil, err
 		}
-		env = withoutNotes(env)
+		plain = func(env map[string]any) map[string]any { return withResults(env, withoutNotes) }
 	}
-	v, err := expr.Run(e.program, env)
+	v, err = expr.Run(e.program, plain(env))
 	if other, ok := env[Fallback].(func(map[string]any) map[string]any); ok && (err != nil || v == nil && len(e.Requires) > 0) {
-		v, err = expr.Run(e.program, other(env))
+		env = other(env)
+		v, err = expr.Run(e.program, plain(env))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %q: %s", e.Pos, e.Text, Reason(err))
+		return nil, env, fmt.Errorf("%s: %q: %s", e.Pos, e.Text, Reason(err))
 	}
-	return v, nil
+	return v, env, nil
 }
 
 // EvalBool evaluates a condition. It returns an error if the value is not a bool.

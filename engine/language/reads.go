@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/expr-lang/expr/ast"
-	"github.com/expr-lang/expr/parser"
 )
 
 // Reads reports whether the expression may read an output of a step, on any host.
@@ -17,15 +16,9 @@ func (e *Expression) Reads(step, output string) bool {
 	case !slices.Contains(e.Steps, step) && !slices.Contains(e.RemoteSteps, step):
 		return false
 	}
-	tree, err := parser.Parse(e.code)
-	if err != nil {
-		return true
-	}
-	for _, visitor := range e.rewrites {
-		ast.Walk(&tree.Node, visitor)
-	}
+	tree := e.rewrittenTree()
 	uses := outputUses{step: step, output: output}
-	ast.Walk(&tree.Node, &uses)
+	ast.Walk(&tree, &uses)
 	return uses.n > 0
 }
 

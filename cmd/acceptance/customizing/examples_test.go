@@ -36,7 +36,7 @@ func runWithExamples(t *testing.T, s clitest.Customized, command string, args ..
 	text, _ := cmd.CombinedOutput() // the exit code says it
 	t.Logf("%s\n%s", cmd, text)
 	require.NotContains(t, string(text), "T0KEN", "the address of a webhook may be secret")
-	require.NotContains(t, string(text), "the condition has no value")
+	require.NotContains(t, string(text), "has no value")
 	file := filepath.Join(s.Dir, "calls")
 	data, _ := os.ReadFile(file) // there is none without calls
 	require.NoError(t, os.RemoveAll(file))

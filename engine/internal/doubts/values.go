@@ -20,7 +20,6 @@ var (
 	firstPath = lazy.Regexp(`^(?:\w+\()*(vars|steps|groups|hosts?|run|change|item)(?:(?:\.|\[["'])(\w+)|$)`)
 
 	wholeVariable = lazy.Regexp(`^\$\{ *vars\.(\w+) *\}$`)
-	wholeAnswer   = lazy.Regexp(`^ *(?:trim\()?steps\.(\w+)\.(stdout|body)\)? *$`)
 )
 
 // scalars yields the scalars in a value, without the keys of mappings.
@@ -53,7 +52,6 @@ func (c Checker) value(v schema.Value) {
 		at := scalar.Pos()
 		check := func(code string, _ language.Places) (any, bool) {
 			c.expression(code, at)
-			c.skippedAnswer(code, at)
 			c.scriptArgument(code, scalar)
 			return "\x00", true // No pattern below matches this character.
 		}
@@ -95,17 +93,6 @@ func (c Checker) isExpression(text string) bool {
 
 var knownFields = strings.Fields(`host.name host.addr host.groups host.vars run.id run.started
 	change.node change.playbook change.backup change.certificates change.stage`)
-
-// skippedAnswer warns if a file gets the output of a step that may be skipped. That output counts as empty.
-func (c Checker) skippedAnswer(code string, at schema.Pos) {
-	match := wholeAnswer().FindStringSubmatch(code)
-	if match == nil || c.step.When != nil || c.step.Action.Value != "write-file" {
-		return
-	}
-	if source := c.stepCalled(match[1], at); source.When != nil && !source.Once {
-		c.report(at, display.Message("where step %s is skipped, its %s is empty; add when: not steps.%[1]s.skipped, or give a default with ??", match[1], match[2]))
-	}
-}
 
 // items checks the list of each.
 func (c Checker) items(each schema.Value) {

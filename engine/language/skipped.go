@@ -1,0 +1,177 @@
+package language
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unsafe"
+
+	"certbook/schema"
+	"certbook/schema/display"
+
+	"github.com/expr-lang/expr/ast"
+)
+
+// The outputs of a skipped step are empty. An empty text must not become an argument of a command or a change, because
+// releases/${steps.ask.stdout} then names all releases. An expression may still test it, or give it a default.
+
+// SkippedTextError says that an argument would get the empty text of a skipped step.
+type SkippedTextError struct{ OutputUse }
+
+func (e *SkippedTextError) Error() string {
+	return display.Message("%s: %s has no value, because the step %s was skipped", e.Pos, e.Text, e.Step)
+}
+
+// OutputUse is a place where an expression puts an output into its value.
+type OutputUse struct {
+	StepRef
+	Pos    schema.Pos
+	Path   []string // It has the name of the output, and those of the fields that are selected from it.
+	Text   string   // This is the output as the user has written it, such as steps.ask.stdout.
+	Result string   // This is the step as the user has written it, such as steps.ask.
+	IsList bool     // The step has each, so the output is a list of texts.
+}
+
+// WithDefault returns the output with an example of a default.
+func (u OutputUse) WithDefault() string {
+	if u.IsList {
+		return quotedFor(u.Pos, "("+u.Text+" ?? [])")
+	}
+	return quotedFor(u.Pos, "("+u.Text+` ?? "none")`)
+}
+
+// EvalArgument is Eval for an argument that must not get the empty text of a skipped step. It returns a
+// *SkippedTextError then. listsTexts tells the outputs of steps with each that have a text for each item.
+func (e *Expression) EvalArgument(env map[string]any, listsTexts func(step, output string) bool) (any, error) {
+	isSkipped := func(r result) bool { return r.values["skipped"] == true }
+	withEmptyOutputs, ok := env[Fallback].(func(map[string]any) map[string]any)
+	if !ok || !slices.ContainsFunc(e.resultsIn(env), isSkipped) {
+		return e.Eval(env)
+	}
+	if e.mayReadUnknownOutput(env) {
+		if err := e.tryUnknownOutputs(env); err != nil {
+			return nil, err
+		}
+		env = withResults(env, withoutNotes)
+	}
+	t := skippedTrial{e: e, valueUses: usesIn(e.rewrittenTree()), listsTexts: listsTexts, empty: map[unsafe.Pointer]result{}}
+	emptyOutputs := map[StepRef]result{}
+	for _, r := range e.resultsIn(withEmptyOutputs(env)) {
+		emptyOutputs[StepRef{r.host, r.step}] = r
+	}
+	for _, r := range e.resultsIn(env) {
+		if isSkipped(r) {
+			t.empty[identityOf(r.values)] = emptyOutputs[StepRef{r.host, r.step}]
+		}
+	}
+	value, err := try(e.code, e.options, env, t.beforeRead)
+	text, isText := value.(string)
+	switch {
+	case t.problem != nil:
+		return nil, t.problem
+	case t.emptyList != nil && isText && strings.TrimSpace(text) == "":
+		return nil, t.emptyList
+	case err != nil:
+		return nil, fmt.Errorf("%s: %q: %s", e.Pos, e.Text, Reason(err))
+	}
+	return value, nil
+}
+
+// skippedTrial evaluates an argument that reads a skipped step. Unlike Eval, it decides for each read whether the output
+// is missing or empty. So an output gets its default even if the expression needs another one to be empty.
+type skippedTrial struct {
+	valueUses
+	e          *Expression
+	listsTexts func(step, output string) bool
+	empty      map[unsafe.Pointer]result // It has the empty outputs for each skipped result, and for each mapping in those.
+
+	problem   *SkippedTextError
+	emptyList *SkippedTextError // This is the error in case the expression makes an empty text of a list of texts.
+}
+
+func (t *skippedTrial) beforeRead(r read) (any, error) {
+	empty, isSkipped := t.empty[identityOf(r.from)]
+	if !isSkipped || statusFields[r.name()] != nil && empty.values["skipped"] == true {
+		return r.from, nil
+	}
+	if t.defaulted[r.offset] {
+		return map[string]any{}, nil
+	}
+	switch output := empty.values[r.name()].(type) {
+	case map[string]any:
+		t.empty[identityOf(output)] = result{empty.host, empty.step, output}
+	case string:
+		if !t.tested[r.offset] {
+			t.problem = t.errorAt(r, empty)
+			return nil, t.problem
+		}
+	case []any:
+		if !t.tested[r.offset] && t.listsTexts(empty.step, r.name()) {
+			t.emptyList = t.errorAt(r, empty)
+			t.emptyList.IsList = true
+		}
+	}
+	return empty.values, nil
+}
+
+func (t *skippedTrial) errorAt(r read, of result) *SkippedTextError {
+	use := OutputUse{StepRef: StepRef{of.host, of.step}, Pos: t.e.Pos}
+	use.Text, use.Result = t.e.writtenAt(r.offset)
+	return &SkippedTextError{use}
+}
+
+// writtenAt returns the output at an offset, and the step that has it, as the user has written them.
+func (e *Expression) writtenAt(offset int) (output, step string) {
+	node := ast.Find(e.writtenTree(), func(n ast.Node) bool {
+		_, isMember := n.(*ast.MemberNode)
+		_, isBuiltin := n.(*ast.BuiltinNode)
+		return (isMember || isBuiltin) && offsetOf(n) == offset
+	})
+	if node == nil {
+		return e.Text, "steps.ID"
+	}
+	step = "steps.ID" // This remains if the expression gets the result from a loop, or from a name of its own.
+	ast.Find(node, func(n ast.Node) bool {
+		if member, ok := n.(*ast.MemberNode); ok && isOf(member.Node, "steps") && !strings.HasPrefix(member.String(), ".") {
+			step = member.String()
+		}
+		return false
+	})
+	return node.String(), step
+}
+
+// OutputsWithoutDefault returns the outputs that may become a part of the expression's value, and have no default.
+// It leaves out the steps that the expression tests.
+func (e *Expression) OutputsWithoutDefault() (list []OutputUse) {
+	if e.Static() {
+		return nil
+	}
+	tree := e.rewrittenTree()
+	u, names := usesIn(tree), nameChecker{elements: elements{}}
+	ast.Walk(&tree, names.elements)
+	isTested := map[string]bool{}
+	ast.Find(tree, func(node ast.Node) bool {
+		member, isMember := node.(*ast.MemberNode)
+		if !isMember {
+			return false
+		}
+		use := OutputUse{Pos: e.Pos}
+		path, _ := names.chain(member)
+		if len(path) > 2 && path[0] == "hosts" {
+			use.Host, path = path[1], path[2:]
+		}
+		if len(path) < 3 || path[0] != "steps" {
+			return false
+		}
+		use.Step, use.Path = path[1], path[2:]
+		offset := offsetOf(member)
+		if u.tested[offset] || statusFields[path[2]] != nil {
+			isTested[use.Step] = true
+		} else if !u.defaulted[offset] {
+			use.Text, use.Result = e.writtenAt(offset)
+			list = append(list, use)
+		}
+		return false
+	})
+	return slices.DeleteFunc(list, func(use OutputUse) bool { return isTested[use.Step] })
+}

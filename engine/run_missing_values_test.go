@@ -1,0 +1,232 @@
+package engine_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"certbook/engine"
+	"certbook/schema"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const skippedSteps = `  - {id: x, action: look, when: 'false'}
+  - {id: many, action: look, each: [1, 2], when: 'false'}
+  - {id: single, action: look, once: true, when: 'false'}
+`
+
+func TestChangeGetsNoTextOfASkippedStep(t *testing.T) {
+	for code, advice := range map[string]string{
+		`steps.x.have`:                         `(steps.x.have ?? "none"), or write when: not steps.x.skipped`,
+		`steps.x?.have`:                        `(steps.x?.have ?? "none")`,
+		`steps["x"]["have"] + "/"`:             `(steps.x.have ?? "none")`,
+		`get(steps.x, "have")`:                 `(get(steps.x, "have") ?? "none")`,
+		`trim(steps.x.have) ?? "none"`:         `(steps.x.have ?? "none")`,
+		`steps.x.text ?? steps.x.have`:         `(steps.x.have ?? "none")`,
+		`let s = steps.x; s.have`:              `(s.have ?? "none")`,
+		`steps.x.skipped ? steps.x.have : "a"`: `(steps.x.have ?? "none")`,
+		`steps.single.have`:                    `(steps.single.have ?? "none")`,
+		`hosts["m1"].steps.x.have`:             `write when: not hosts.m1.steps.x.skipped`,
+		`join(steps.many.have, "")`:            `(steps.many.have ?? [])`,
+	} {
+		w := newWorld()
+		rep := w.run(t, one(skippedSteps+`  - {id: y, action: put, with: {key: a, value: '<${`+code+`}>'}}`))
+		assert.ErrorContains(t, rep.Err, advice, code)
+		assert.Empty(t, w.keys, code)
+	}
+}
+
+func TestChangeMayTestASkippedStep(t *testing.T) {
+	for code, want := range map[string]string{
+		`steps.x.have ?? ""`:                                    "",
+		`trim(steps.x?.have ?? "none")`:                         "none",
+		`(steps.x.have ?? "none") + string(len(steps.x.names))`: "none0",
+		`steps.x.skipped ? "none" : steps.x.have`:               "none",
+		`trim(steps.x.have) == "" ? "none" : steps.x.have`:      "none",
+		`let s = trim(steps.x.have); s == "" ? "none" : s`:      "none",
+		`"have" in steps.x ? steps.x.have : "none"`:             "none",
+		`join(steps.many.have ?? [], "")`:                       "",
+		`join(gather("x.have"), "")`:                            "",
+		`steps.x.status`:                                        "skipped",
+	} {
+		w := newWorld()
+		rep := w.run(t, one(skippedSteps+`  - {id: y, action: put, with: {key: a, value: '<${`+code+`}>'}}`))
+		require.NoError(t, rep.Err, code)
+		assert.Equal(t, "<"+want+">", w.keys["m1/a"], code)
+	}
+}
+
+func TestAdviceForASkippedStepFitsIntoYAML(t *testing.T) {
+	rep := newWorld().run(t, one(skippedSteps+`  - {id: y, action: put, when: "host.name in ['m1']", with: {key: "${steps.x.have}"}}`))
+	require.ErrorContains(t, rep.Err, `(steps.x.have ?? 'none'), or write when: 'not steps.x.skipped && (host.name in [''m1''])'`)
+}
+
+// The step x is skipped on m2, and the hook at %s reads it.
+const (
+	skipsOnM2 = `plays:
+- name: work
+  hosts: [m1, m2]
+  serial: 1
+  steps:
+  - {id: x, action: look, when: host.name == "m1", with: {text: path}}
+  - place: before_host
+  - {id: a, action: set, with: {key: a}}
+  - place: after_host
+  finally: [{place: always_after_host}]
+- {name: end, hosts: m2, steps: [{place: after_run}]}
+`
+	readsX = `{version: 1, insert: [{at: %s, steps: [{id: ship, action: command, with: {key: "ship/${steps.x.text}", harmless: true}}]}]}`
+)
+
+func withHook(t *testing.T, place string) engine.Compiler {
+	t.Helper()
+	overlay, err := schema.ParseOverlay(&schema.Source{Name: "site.yaml", Data: fmt.Appendf(nil, readsX, place)})
+	require.NoError(t, err)
+	c := compiler(t, skipsOnM2)
+	c.Overlays = []*schema.Overlay{overlay}
+	return c
+}
+
+func TestHookWithoutItsTextIsLeftOut(t *testing.T) {
+	for _, c := range []struct {
+		place                    string
+		isRepair, isPlan, goesOn bool
+	}{
+		{place: "after_host", goesOn: true},
+		{place: "after_host", isPlan: true, goesOn: true},
+		{place: "after_run", goesOn: true},
+		{place: "before_host"},
+		{place: "before_host", isRepair: true, goesOn: true},
+		{place: "always_after_host", isRepair: true, goesOn: true},
+	} {
+		documents := withHook(t, c.place)
+		documents.IsRepair, documents.Run.Plan = c.isRepair, c.isPlan
+		plan, err := documents.Compile()
+		require.NoError(t, err, c)
+		w := newWorld()
+		rep := w.runner().Run(t.Context(), plan, engine.Origin{})
+		assert.NotRegexp(t, `m2 \w+ ship`, w.did(), c)
+		if !c.goesOn {
+			assert.ErrorContains(t, rep.Err, "the step x was skipped", c)
+			continue
+		}
+		require.NoError(t, rep.Err, c)
+		assert.Equal(t, !c.isPlan, strings.Contains(w.did(), "m2 set a"), c)
+		require.Len(t, rep.Hosts["m2"].Findings, 1, c)
+		assert.Contains(t, rep.Hosts["m2"].Findings[0].What, "step ship is left out", c)
+	}
+}
+
+func TestCleanupThatCouldGetNoTextIsRefused(t *testing.T) {
+	_, err := withHook(t, "always_after_host").Compile()
+	require.ErrorContains(t, err, "the cleanup ship cannot run if the step x is skipped")
+
+	const book = `vars: {yes_please: true}
+plays:
+- name: work
+  hosts: [m1, m2]
+  steps: [%s]
+  finally: [{id: tidy, action: put, %s}]
+`
+	const onM1, reads = `{id: x, action: look, when: host.name == "m1"}`, "with: {key: '${steps.x.have}'}"
+	for _, c := range []struct {
+		steps, cleanup string
+		isRefused      bool
+	}{
+		{onM1, reads, true},
+		{onM1, "when: run.failed, " + reads, true},
+		{onM1, "with: {key: '${hosts.m2.steps.x.have}'}", true},
+		{`{id: x, action: look, each: [1], when: host.name == "m1"}`, `with: {key: '${join(steps.x.have, "")}'}`, true},
+		{"{id: gate, action: later}, {id: x, action: look}", reads, true},
+		{"{id: a, action: put, with: {key: a}}, {id: x, action: look, when: steps.a.changed}", reads, true},
+		{"{id: a, action: put, with: {key: a}}, {id: x, action: look, when: steps.a.changed}", "when: steps.a.changed, " + reads, false},
+		{onM1 + ", {id: a, action: put, with: {key: a}}", "when: steps.a.changed, " + reads, true},
+		{onM1 + ", {id: a, action: put, when: not steps.x.skipped, with: {key: a}}", "when: steps.a.skipped, " + reads, true},
+		{onM1 + ", {id: a, action: put, when: not steps.x.skipped, with: {key: a}}", "when: steps.a.changed or steps.a.failed, " + reads, false},
+		{"{id: x, action: look}", reads, false},
+		{"{id: x, action: look, when: vars.yes_please}", reads, false},
+		{`{id: x, action: look, once: true, when: host.name == "m1"}`, reads, false},
+		{onM1, "when: not steps.x.skipped, " + reads, false},
+		{onM1, `when: host.name != "m2", ` + reads, false},
+		{onM1, "with: {key: '${hosts.m1.steps.x.have}'}", false},
+		{onM1, `with: {key: '${steps.x.have ?? "none"}'}`, false},
+		{onM1, `with: {key: '${steps.x.skipped ? "none" : steps.x.have}'}`, false},
+		{onM1, "with: {key: 'k${steps.x.count}'}", false},
+	} {
+		documents := compiler(t, fmt.Sprintf(book, c.steps, c.cleanup))
+		_, err := documents.Compile()
+		if !c.isRefused {
+			assert.NoError(t, err, c)
+			continue
+		}
+		assert.ErrorContains(t, err, "the cleanup tidy cannot run", c)
+		documents.Run.Operation = "run-0"
+		_, err = documents.Compile()
+		assert.NoError(t, err, "a resumed run must start: %v", c)
+	}
+}
+
+func TestConditionOfACleanupMayReadAMissingField(t *testing.T) {
+	w := newWorld()
+	rep := w.run(t, `plays:
+- name: work
+  hosts: m1
+  steps: [{id: x, action: look, with: {text: "{}"}}]
+  finally: [{id: tidy, action: put, when: fromJSON(steps.x.text).keep != true, with: {key: a}}]
+`)
+	require.NoError(t, rep.Err)
+	require.Equal(t, "m1 set a", w.did())
+}
+
+func TestCertbooksOwnStepMayGetAnEmptyText(t *testing.T) {
+	for _, isCopied := range []bool{true, false} {
+		c := compiler(t, one(skippedSteps+"  - {id: y, action: put, with: {key: 'a${steps.x.have}'}}"))
+		c.Playbook.Plays[0].Steps[3].IsCopied = isCopied
+		if !isCopied {
+			c.Playbook.Source.Name = "<renew.yaml>"
+		}
+		plan, err := c.Compile()
+		require.NoError(t, err)
+		w := newWorld()
+		require.NoError(t, w.runner().Run(t.Context(), plan, engine.Origin{}).Err)
+		require.Equal(t, "m1 set a", w.did())
+	}
+}
+
+// The first attempt stands for one of an earlier release, whose gate has opened on the missing field.
+func TestMissingFieldLetsAResumedRunFinishItsHost(t *testing.T) {
+	const plays = `plays:
+- name: work
+  hosts: [m1, m2]
+  serial: 1
+  on_failure: stop
+  steps:
+  - {id: x, action: look, with: {text: "{}"}}
+  - {id: gate, action: later, when: 'fromJSON(steps.x.text).frozen%s'}
+  - {id: a, action: put, with: {key: a}}
+  - {id: b, action: put, with: {key: b}}
+`
+	w := newWorld()
+	w.fail["m1 set b"] = 1
+	require.Error(t, w.run(t, fmt.Sprintf(plays, " ?? false")).Err)
+	w.again(t, fmt.Sprintf(plays, ""), &engine.Past{})
+	require.Contains(t, w.keys, "m1/b")
+	require.NotContains(t, w.keys, "m2/a")
+}
+
+func TestOmittedOutputHasNoValueInAResumedRun(t *testing.T) {
+	const plays = `plays:
+- {name: ask, hosts: m1, steps: [{id: ask, action: omit}]}
+- name: work
+  hosts: m1
+  steps:
+  - {id: first, action: put, with: {key: first}}
+  - {id: second, action: put, when: steps.ask.count == 0, with: {key: second}}
+`
+	w := newWorld()
+	w.fail["m1 set first"] = 1
+	require.Error(t, w.run(t, plays).Err)
+	require.ErrorContains(t, w.again(t, plays, &engine.Past{}).Err, "the plug-in has not printed it")
+}
