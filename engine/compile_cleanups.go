@@ -72,6 +72,9 @@ func (b *builder) checkCleanup(cleanup stepInPlay, steps []stepInPlay) {
 			b.refuseNewRun(&schema.Diagnostic{Pos: e.Pos, Message: display.Message(
 				"the cleanup %s cannot run if the step %s is skipped, because %s has no value then; %s",
 				cleanup.ID, use.Step, use.Text, cleanup.adviceAbout(use))})
+			if b.IsRepair && cleanup.placed != nil && !cleanup.Warns { // It may be left out, so no node may be drained.
+				b.plan.lostCleanups = withNew(b.plan.lostCleanups, []string{cleanup.ID})
+			}
 		}
 	}
 }
@@ -119,7 +122,8 @@ func (b *builder) mayBeSkipped(steps []stepInPlay, onHost string, reader stepInP
 	}
 	// A hook only cleans up where the run has begun its work, but finally also runs behind a closed gate.
 	holdsSourceBack := func(gate stepInPlay) bool {
-		return gate.spec.Postpones && gate.Off == "" && (gate.play == source.play || gate.placed != nil) && !source.isSurvey
+		letsFinallyRun := gate.play == reader.play || gate.placed != nil || gate.followsCommand
+		return gate.spec.Postpones && gate.Off == "" && letsFinallyRun && !source.isSurvey
 	}
 	isInFinally := reader.isCleanup && reader.placed == nil
 	isBehindGate := isInFinally && !source.isCleanup && slices.ContainsFunc(steps[:len(steps)-1], holdsSourceBack)

@@ -230,3 +230,19 @@ func TestOmittedOutputHasNoValueInAResumedRun(t *testing.T) {
 	require.Error(t, w.run(t, plays).Err)
 	require.ErrorContains(t, w.again(t, plays, &engine.Past{}).Err, "the plug-in has not printed it")
 }
+
+func TestRepairDrainsNoNodeIfItsCleanupMayBeLeftOut(t *testing.T) {
+	drain, err := schema.ParseOverlay(&schema.Source{Name: "drain.yaml", Data: []byte(
+		`{version: 1, insert: [{at: before_host, steps: [{id: drain, action: command, with: {key: drain, harmless: true}}]}]}`)})
+	require.NoError(t, err)
+	for place, drains := range map[string]bool{"after_host": true, "always_after_host": false} {
+		documents := withHook(t, place)
+		documents.Overlays, documents.IsRepair = append(documents.Overlays, drain), true
+		plan, err := documents.Compile()
+		require.NoError(t, err)
+		w := newWorld()
+		require.NoError(t, w.runner().Run(t.Context(), plan, engine.Origin{}).Err)
+		assert.Contains(t, w.did(), "m2 set a")
+		assert.Equal(t, drains, strings.Contains(w.did(), "drain"), place)
+	}
+}
