@@ -1,10 +1,10 @@
 package engine
 
 import (
-	"fmt"
 	"slices"
 
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // A gate is a step that can say "not yet", such as a maintenance window or a question. This file decides what each
@@ -147,9 +147,9 @@ func (b *builder) checkCleanupsBehindGates() {
 			}
 			b.refuseNewRun(&schema.Diagnostic{
 				Pos: gate.pos,
-				Message: fmt.Sprintf("the gate %s would also hold back the play %q, which may be the cleanup of the step %s",
+				Message: display.Message("the gate %s would also hold back the play %q, which may be the cleanup of the step %s",
 					gate.ID, cleanup, command),
-				Hint: fmt.Sprintf("move the gate to a play of its own, as in {name: gates, hosts: [%s], steps: [...]}; "+
+				Hint: display.Message("move the gate to a play of its own, as in {name: gates, hosts: [%s], steps: [...]}; "+
 					"put that play before the step %s if it needs a cleanup", play.Group, command),
 			})
 			if gate.guarding == laterWork {

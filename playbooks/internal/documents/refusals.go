@@ -82,7 +82,7 @@ func (l *Loaded) MisplacedGates() (refusals []*schema.Diagnostic) {
 			problem = fmt.Sprintf("the playbook has no hook point %s for the gate %s", place, gate.ID.Value)
 			fix = fmt.Sprintf(`add "- place: %s" to the playbook, or insert the gate with "at: before_run"`, place)
 		case !hasStep(book.Steps(), gate.Step):
-			problem = fmt.Sprintf("the gate %s has no place in the playbook, because %q is meant for another one", gate.ID.Value, positionOf(gate.item))
+			problem = fmt.Sprintf("the playbook would run without the gate %s, because %q is meant for another one", gate.ID.Value, positionOf(gate.item))
 		default:
 			if play := l.playThatOvertakes(book, gate.Step); play != "" {
 				problem = fmt.Sprintf("the gate %s comes too late, because the earlier play %q can do the same work", gate.ID.Value, play)

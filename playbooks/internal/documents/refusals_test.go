@@ -31,7 +31,7 @@ func TestWhichGatesRefuseAPlaybook(t *testing.T) {
 	t.Parallel()
 	own := ownPlaybook(t, "steps: ["+ownSteps+"]")
 	const (
-		noPlace   = "has no place in the playbook"
+		noPlace   = "would run without the gate"
 		tooLate   = "comes too late"
 		unfit     = "does not fit the playbook"
 		assertion = "steps: [{id: check, action: assert, with: {that: '${len(host.name) > 1}'}}]"
