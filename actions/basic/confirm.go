@@ -14,7 +14,7 @@ import (
 // Confirm asks the user for confirmation.
 type Confirm struct {
 	Message    string `yaml:"message" required:"true" doc:"the question"`
-	Unattended string `yaml:"unattended" enum:"postpone|pass" doc:"what to do in an unattended run; by default the step passes with a warning"`
+	Unattended string `yaml:"unattended" enum:"postpone|pass" doc:"what a timer or a rollout does; without it, they are refused"`
 
 	operator Operator
 	host     string // It is "" if the question is for all hosts.
@@ -55,8 +55,10 @@ as on_failure says. With --yes it does not ask; without a terminal and without -
 it fails. The step is a gate; see docs/gates.md.
 
 Timers and rollouts cannot prompt. With unattended: postpone, the step then acts
-like postpone, so it must come before the steps that change the host. Otherwise it
-passes, and the log says that nobody was asked.`,
+like postpone, so it must come before the steps that change the host. With
+unattended: pass it passes, and the log says that nobody was asked. Without that
+argument they are refused, unless a person gives --yes to the rollout. A recovery
+or a resumed run is not refused: it passes the step with a warning.`,
 		Example: `- id: go_on
   action: confirm
   with: {message: "Change this node now?", unattended: postpone}`,

@@ -78,7 +78,7 @@ playbooks this is the this_master step.`,
 - id: ask
   action: confirm
   when: steps.this_master.will_change
-  with: {message: "change ${host.name}?"}`,
+  with: {message: "change ${host.name}?", unattended: postpone}`,
 	}
 }
 

@@ -21,7 +21,8 @@ type Outline struct {
 	IsInvalid       bool // The documents do not compile, so a run would be refused.
 	KnowsConditions bool // Otherwise only a disabled step is marked as off.
 
-	HasForcingStep bool // The arguments of a step make it renew in every run.
+	HasForcingStep  bool // The arguments of a step make it renew in every run.
+	HasOpenQuestion bool // A confirm step lacks the argument unattended, so a timer would be refused.
 
 	// These are the values of force, renew_before, validity and names, and the files in other_certificates.
 	Forces                   bool

@@ -36,6 +36,8 @@ func (r Record) WhyNoTimer(playbook string, scope advice.Scope, t Today, needsAt
 			"of the last run: %s. If every renewal needs one, list it under overlays: or vars: in the inventory.", display.Names(toReview, 0))
 	case err != nil && t.Loader != nil:
 		reason = display.Message("its documents have an error; find it with 'certbook plan'")
+	case outline.HasOpenQuestion:
+		reason = display.Message("it could not answer a confirm step; give that step the argument unattended: postpone or unattended: pass")
 	case outline.AlwaysRenews() || outline.HasForcingStep:
 		reason = display.Message("it would renew every night; set force to false in variables and steps, and renew_before to less than the validity and less than a year")
 	case len(overruled) > 0:

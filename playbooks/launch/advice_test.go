@@ -62,6 +62,7 @@ func TestWhyNoTimerIsSuggested(t *testing.T) {
 		{"renew", "", plain, "include_workers=true", ""},
 		{"renew", "", forcingHook, "", ""},
 		{"renew", "", "insert: [{after: expiry, steps: [{id: ours, action: check-expiry, with: {before: 365d}}]}]", "", ""},
+		{"renew", "", "insert: [{at: before_run, steps: [{id: ask, action: confirm, with: {message: Go}}]}]", "", "unattended: pass"},
 		{"renew", "", plain, "-K", "--sudo-password-file"},
 		{"renew", "", plain, "db_password=hunter2", "db_password=REDACTED"},
 		{"renew", "", plain, "restart=none", "turn off the steps"},

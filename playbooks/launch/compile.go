@@ -45,6 +45,9 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
 	if err = j.withRefusals(err, docs, plan, m); err != nil {
 		return nil, usageError{err}
 	}
+	if err := j.checkQuestions(plan, m); err != nil {
+		return nil, err
+	}
 	if j.cluster.opt.Lint || !m.dryRun {
 		j.warnOfMisfitsElsewhere()
 	}

@@ -28,6 +28,8 @@ type Options struct {
 	Fleet   string // name of the fleet whose rollout starts the run, for the log; "" outside of rollouts
 	Rollout string // ID of that rollout
 
+	RolloutHasYes bool // A person has started the rollout with --yes, which answers its confirm steps.
+
 	// The caller may have compared the run with a saved plan. The log records its file, as [engine.Invocation] says.
 	SavedPlan string
 	Expect    string

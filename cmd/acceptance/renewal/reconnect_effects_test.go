@@ -35,7 +35,7 @@ const (
 	joinsOnce    = "{id: join, action: run-command, when: steps.conf.changed, with: {argv: [sh, -c, 'echo >>DIR/joins'], creates: DIR/joins}}"
 	restartsOnce = "{id: restart, action: restart-service, with: {name: vpn, reads: [DIR/conf-m1], daemon_reload: false}}"
 	restartsSick = "{id: restart, action: restart-service, with: {name: vpn, reads: [DIR/conf-m1], daemon_reload: false, health_url: 'http://127.0.0.1:1/', wait: 1s}}"
-	asksFirst    = "{id: ask, action: confirm, when: steps.conf.changed, with: {message: 'Go on?'}}"
+	asksFirst    = "{id: ask, action: confirm, when: steps.conf.changed, with: {message: 'Go on?', unattended: pass}}"
 	activates    = "{id: activate, action: run-command, when: steps.conf.changed, with: {argv: [sh, -c, 'echo >>DIR/active']}}"
 )
 

@@ -175,6 +175,8 @@ func (j *fleetJob) prepare(ctx context.Context, args []string, order standalone.
 	if err := j.prepareTasks(); err != nil {
 		return err
 	}
+	j.HasYes = j.yes && !j.forTimer
+	j.ChecksQuestions = !j.HasYes
 	if err := j.examine(ctx, j.playbook, nil); err != nil {
 		return err
 	}
@@ -323,6 +325,7 @@ func lintFleets(ctx context.Context, std streams, docs documents, args []string)
 			c := standalone.Controller{Runner: fleet.Runner{Fleet: f}, Options: newJob(std, docs, options{}).settings, Forks: 4}
 			unused := map[string]bool{} // Clusters share their overlays.
 			c.Compiled = func(_ string, job *launch.Job, plan *engine.Plan) {
+				job.WarnOfQuestions(plan)
 				for _, note := range job.Unused(plan) {
 					unused[note.Line()] = true
 				}
@@ -356,6 +359,7 @@ func checkFleetTimer(cmd *cobra.Command, std streams, docs documents, opt option
 		return err
 	}
 	j.Options.Fleet = j.Fleet.Name // Otherwise the advice would be a command for one cluster, which bypasses the waves.
+	j.ChecksQuestions = true
 	j.Compiled = func(cluster string, job *launch.Job, plan *engine.Plan) {
 		windows.add(plan)
 		warnings, notes := job.Differences()

@@ -33,8 +33,8 @@ func fleetTaskCommand(std streams) *cobra.Command {
 			surviveSIGPIPE()
 			var out fleet.Report
 			l := newJob(std, docs, opt)
-			l.settings.Fleet = request.Fleet
 			l.settings.WhyWait = nil // The fleet holds the advice back itself.
+			l.settings.Fleet, l.settings.RolloutHasYes = request.Fleet, request.HasYes
 			_, _ = l.execute(cmd.Context(), false, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
 				out = work.Cluster{
 					Options: l.settings, Control: ctl, Resume: request.Resume,

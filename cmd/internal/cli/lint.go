@@ -42,7 +42,8 @@ With renew, it also checks your hooks against the other playbooks, and warns
 about those that do not work there.
 
 It also names the variables and changes of overlays that have no effect: on the
-playbooks that you name, or else on any of those that it checks.
+playbooks that you name, or else on any of those that it checks. A confirm step
+for which a timer would be refused gets a warning.
 
 The inventory's secrets are decrypted only with --age-identity. Without it, lint
 lists the variables that they must contain.`,
@@ -237,6 +238,7 @@ func lint(ctx context.Context, std streams, cluster *launch.Cluster, name string
 	if err != nil {
 		return nil, err
 	}
+	l.WarnOfQuestions(plan)
 	if inv, err := cluster.Inventory(ctx); err == nil && inv.SecretsUnopened() {
 		reportUnopened(std, name, inv, plan)
 	}

@@ -169,6 +169,9 @@ func checkTimer(ctx context.Context, std streams, docs documents, opt options, p
 	if err != nil {
 		return err
 	}
+	if err := loaded.CheckUnattended(plan); err != nil {
+		return err
+	}
 	windows.add(plan)
 	warnings, notes := loaded.Differences()
 	printDifferences(std, warnings, notes)

@@ -24,6 +24,7 @@ type Runner struct {
 	RunDir  string   // as in --run-dir; see [Runner.Dir]
 	Flags   []string // of 'certbook run', for all clusters, such as --set or --sign-key
 	Env     []string // nil for that of this process
+	HasYes  bool     // A person has started the rollout with --yes.
 
 	// SetIsOptional lets a cluster go without a variable of [Cluster].Set that it does not have. A worker needs that,
 	// because it cannot read the overlays of other sites.
@@ -60,6 +61,7 @@ type Request struct {
 	Task
 	Resume bool   `json:"resume"`
 	Fleet  string `json:"fleet,omitempty"` // its name, for the log
+	HasYes bool   `json:"yes,omitempty"`   // see [Runner]
 
 	FleetID           string   `json:"fleet_id,omitempty"` // see [Storage]
 	FormerInventories []string `json:"former_inventories,omitempty"`
@@ -101,7 +103,7 @@ func (r Runner) once(ctx context.Context, c Cluster, t Task) (Report, error) {
 		optional = c.Set
 	}
 	request, err := json.Marshal(Request{
-		Task: t, Resume: r.Fleet.Resume, Fleet: r.Fleet.Name, Optional: optional,
+		Task: t, Resume: r.Fleet.Resume, Fleet: r.Fleet.Name, HasYes: r.HasYes, Optional: optional,
 		FleetID: r.Fleet.Storage.ID, FormerInventories: r.Fleet.Storage.Clusters[c.Name].FormerInventories,
 	})
 	if err = errors.Join(err, ctx.Err(), durable.MkdirAll(r.Dir(c.Name), 0o700)); err != nil {

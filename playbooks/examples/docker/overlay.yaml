@@ -19,5 +19,7 @@ insert:
       - id: ask
         action: confirm
         when: steps.this_master.will_change
-        with: {message: "the certificates on ${host.name} are renewed; restart its control plane now?"}
+        with:
+          message: the certificates on ${host.name} are renewed; restart its control plane now?
+          unattended: pass    # A timer has nobody to ask, and restarts it.
         timeout: 1h

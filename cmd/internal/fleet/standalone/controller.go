@@ -36,6 +36,8 @@ type Controller struct {
 	// Compiled gets the name, the job and the plan of each cluster that Examine compiles, one at a time. It may be nil.
 	Compiled func(string, *launch.Job, *engine.Plan)
 
+	ChecksQuestions bool // Examine also refuses the confirm steps that a rollout without --yes cannot pass.
+
 	lacking  map[string][]string // Examine finds for each cluster the assignments that are meant for others.
 	playbook string              // Examine has compiled this one. It is "" before that.
 
@@ -114,12 +116,16 @@ func (c *Controller) Examine(ctx context.Context, playbook string, trust func(fi
 	c.playbook = playbook
 	c.assignVariables(ctx, playbook, cache)
 	var turn sync.Mutex
-	compiled := func(cluster string, job *launch.Job, plan *engine.Plan) {
+	compiled := func(cluster string, job *launch.Job, plan *engine.Plan) error {
 		turn.Lock()
 		defer turn.Unlock()
 		if c.Compiled != nil {
 			c.Compiled(cluster, job, plan)
 		}
+		if c.ChecksQuestions {
+			return job.CheckUnattended(plan)
+		}
+		return nil
 	}
 	c.each(ctx, c.Fleet.Clusters, func(i int, cluster work.Cluster) {
 		cluster.LintCache = cache
@@ -145,7 +151,7 @@ func (c *Controller) Examine(ctx context.Context, playbook string, trust func(fi
 
 // examine compiles the documents of a cluster, and returns where its masters are.
 func examine(
-	ctx context.Context, of work.Cluster, playbook string, trust func(string) error, compiled func(string, *launch.Job, *engine.Plan),
+	ctx context.Context, of work.Cluster, playbook string, trust func(string) error, compiled func(string, *launch.Job, *engine.Plan) error,
 ) (masters []string, err error) {
 	of.Lint, of.Terse, of.AnyVariables = true, true, playbook == "check"
 	cluster := launch.New(of.Options)
@@ -157,7 +163,9 @@ func examine(
 	if err != nil {
 		return nil, err
 	}
-	compiled(of.Name, job, plan)
+	if err := compiled(of.Name, job, plan); err != nil {
+		return nil, err
+	}
 	inv, _ := cluster.Inventory(ctx) // the plan is made of it
 	files := slices.Clone(inv.Files)
 	for name := range plan.Documents {
