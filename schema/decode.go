@@ -38,6 +38,12 @@ type Text struct {
 
 	written Value        // the node from which the text was decoded
 	parts   [2]*textPart // the two conditions that And has joined, if the text is its result
+	dir     string       // what Path is relative to, if that is not the directory of the document
+}
+
+// FileIn returns a text that names a file relative to a directory, whatever document it stands in.
+func FileIn(dir, path string, at Pos) Text {
+	return Text{Value: path, Pos: at, dir: filepath.Clean(dir)}
 }
 
 // String returns the text.
@@ -48,7 +54,7 @@ func (t Text) Path() string {
 	if filepath.IsAbs(t.Value) || t.Pos.Source == nil {
 		return t.Value
 	}
-	return filepath.Join(filepath.Dir(t.Pos.Source.Name), t.Value)
+	return filepath.Join(cmp.Or(t.dir, filepath.Dir(t.Pos.Source.Name)), t.Value)
 }
 
 // At returns the position of byte n of the text in its document.

@@ -35,6 +35,11 @@ type Inventory struct {
 	// that sets it. They have no effect. Most are meant for Ansible, and only a playbook shows which are worth a warning.
 	Unprefixed map[string]Pos
 
+	// OverlayErrors are the mistakes in certbook_overlays. Like a missing overlay, they only stop the commands that need it.
+	OverlayErrors Diagnostics
+
+	IsAnsible bool // It was read from an Ansible inventory, or from several of which the first is one.
+
 	// Files are the other files that the inventory was read from, such as group_vars.
 	Files []string
 
@@ -56,6 +61,9 @@ type Host struct {
 	// for this host. Certbook does not work on such a host, because it might connect to
 	// a different machine.
 	Refused Diagnostics
+
+	// Overlays are those of [Inventory.Overlays] that an Ansible inventory names for this host or its groups.
+	Overlays []Text
 }
 
 // Group is a set of hosts, listed by name or as other groups.

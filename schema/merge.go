@@ -65,6 +65,7 @@ func MergeInventories(list ...*Inventory) (*Inventory, error) {
 		opened:  &Secrets{KeyPassphrases: map[string]Text{}, Hosts: map[string]Secret{}, Groups: map[string]Secret{}},
 
 		Unprefixed: map[string]Pos{},
+		IsAnsible:  list[0].IsAnsible,
 	}
 	var d Diagnostics
 	shared := sharedNames(parts, &d)
@@ -159,6 +160,7 @@ func (inv *Inventory) add(part *Inventory, renamed func(host string) string) {
 		}
 		refused := inv.Hosts[name].Refused
 		h.Refused.Append(&refused)
+		h.Overlays = slices.Concat(inv.Hosts[name].Overlays, h.Overlays)
 		inv.Hosts[name] = h
 		if part.opened != nil {
 			inv.opened.Hosts[name] = part.opened.Hosts[old]
@@ -191,6 +193,7 @@ func (inv *Inventory) addOrigin(part *Inventory) {
 	inv.Source.slips = append(inv.Source.slips, part.Source.slips...)
 	inv.Overlays = append(inv.Overlays, part.Overlays...)
 	inv.Files = append(inv.Files, part.Files...)
+	inv.OverlayErrors.Append(&part.OverlayErrors)
 	inv.Notes.Append(&part.Notes)
 	inv.Remarks.Append(&part.Remarks)
 	maps.Copy(inv.Unprefixed, part.Unprefixed)

@@ -312,6 +312,9 @@ func (inv *Inventory) WithRole(name string, members Hosts) (*Inventory, error) {
 		return nil, err
 	}
 	out := new(*inv)
+	if name == "masters" {
+		out.Overlays = inv.OverlaysFor(hosts)
+	}
 	out.taken = map[string]string{}
 	maps.Copy(out.taken, inv.taken)
 	out.taken[name] = ""

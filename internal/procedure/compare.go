@@ -18,6 +18,8 @@ type Comparison struct {
 	Lost    []File // Its run had these, but no command for this playbook has them today.
 	Recent  []File // Neither command has these, but the last run that has changed hosts had them, or one since.
 
+	OverlaysKey string // Under this key, the inventory would list a file that is lacked. It is "" if none is.
+
 	Overruled []string // The old command gives these variables other values than the inventory does.
 
 	date             time.Time
@@ -70,6 +72,9 @@ func (r Record) Compare(playbook string, present Settings, today Today) Comparis
 				c.Recent = append(c.Recent, file)
 			}
 		}
+	}
+	if len(c.Lacking)+len(c.Lost)+len(c.Recent) > 0 {
+		c.OverlaysKey, _ = today.inventoryKeys()
 	}
 	return c
 }

@@ -159,6 +159,6 @@ func (c Comparison) note() string {
 	if len(c.Recent) == 0 {
 		return c.NoteOnMissing()
 	}
-	recent := display.Message("recent runs also had these gates or hooks: %s; to always run them, list the file under overlays: in the inventory", Describe(c.Recent))
+	recent := display.Message("recent runs also had these gates or hooks: %s; to always run them, list the file under %s in the inventory", Describe(c.Recent), c.OverlaysKey)
 	return strings.TrimPrefix(c.NoteOnMissing()+"; "+recent, "; ")
 }

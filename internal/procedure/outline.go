@@ -19,6 +19,7 @@ type Outline struct {
 	Variables map[string]Variable // These are the variables that the playbook declares, or that a step reads.
 
 	IsInvalid       bool // The documents do not compile, so a run would be refused.
+	IsOfAnsible     bool // The inventory is one of Ansible, which has other keys.
 	KnowsConditions bool // Otherwise only a disabled step is marked as off.
 
 	HasForcingStep  bool // The arguments of a step make it renew in every run.

@@ -26,6 +26,14 @@ func (t Today) Load(playbook string, s Settings) (Outline, error) {
 	return t.Loader(playbook, s)
 }
 
+// inventoryKeys returns under which keys the inventory has overlays and variables, for advice.
+func (t Today) inventoryKeys() (overlays, vars string) {
+	if outline, _ := t.Load(advice.CheckOnly, Settings{}); outline.IsOfAnsible { // If that fails, the usual keys are named.
+		return "certbook_overlays:", "certbook_NAME:"
+	}
+	return "overlays:", "vars:"
+}
+
 // repeat returns the settings with which a playbook repeats an old command, and the files that no longer exist.
 func (t Today) repeat(p Procedure, playbook string) (_ Settings, missing []string) {
 	var ofOtherInventory []string

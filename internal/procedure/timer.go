@@ -20,7 +20,7 @@ func (r Record) WhyNoTimer(playbook string, scope advice.Scope, t Today, needsAt
 		}
 	}
 	overruled, turnedOff := t.Overruled(playbook, s, Settings{}), t.turnedOff(playbook, s, outline)
-	lacked := r.Compare(playbook, s, t).Recent
+	compared := r.Compare(playbook, s, t)
 	var reason string
 	switch {
 	case len(t.Fleet) > 0:
@@ -32,8 +32,9 @@ func (r Record) WhyNoTimer(playbook string, scope advice.Scope, t Today, needsAt
 	case slices.Contains(scope.Access, "-K") && !slices.Contains(scope.Access, "--sudo-password-file"):
 		reason = display.Message("a timer cannot ask for the password of -K; give it --sudo-password-file, or put sudo_password into the inventory's secrets")
 	case len(toReview) > 0:
+		overlaysKey, varsKey := t.inventoryKeys()
 		return display.Message("This machine has no timer that renews certificates. Before you install one, check these settings "+
-			"of the last run: %s. If every renewal needs one, list it under overlays: or vars: in the inventory.", display.Names(toReview, 0))
+			"of the last run: %s. If every renewal needs one, list it under %s or %s in the inventory.", display.Names(toReview, 0), overlaysKey, varsKey)
 	case err != nil && t.Loader != nil:
 		reason = display.Message("its documents have an error; find it with 'certbook plan'")
 	case outline.HasOpenQuestion:
@@ -44,8 +45,8 @@ func (r Record) WhyNoTimer(playbook string, scope advice.Scope, t Today, needsAt
 		reason = display.Message("its flags would overrule the inventory's %s; renew without those flags, or change the inventory", joined(overruled))
 	case len(turnedOff) > 0:
 		reason = display.Message("its flags would turn off the steps %s; renew without those flags, or move them to the inventory", joined(turnedOff))
-	case len(lacked) > 0:
-		reason = display.Message("it would lack these gates or hooks of recent runs: %s; list the file under overlays: in the inventory", Describe(lacked))
+	case len(compared.Recent) > 0:
+		reason = display.Message("it would lack these gates or hooks of recent runs: %s; list the file under %s in the inventory", Describe(compared.Recent), compared.OverlaysKey)
 	default:
 		return ""
 	}

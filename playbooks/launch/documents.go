@@ -30,6 +30,8 @@ func (c *Cluster) loadDocuments(ctx context.Context, playbook string) (*document
 		AcceptSlips:  o.continuesRun,
 		IsRepair:     o.isRepair,
 		Notice:       c.noticeOnce,
+
+		LeftOutOverlays: o.leftOutOverlays,
 	}
 	if o.Lint && o.LintCache != nil {
 		request.Cache = &o.LintCache.cache

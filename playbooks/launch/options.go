@@ -62,6 +62,8 @@ type Options struct {
 
 	isRepair bool // 'certbook repair' starts the run.
 
+	leftOutOverlays []string // The run goes without these overlays of the inventory.
+
 	precedesRenewal bool // The timer of a renewal starts the run, and publishes one result for both.
 
 	// continuesRun is set if the run resumes or undoes another one. An earlier release may have begun that with

@@ -3,6 +3,7 @@ package launch
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"certbook/engine/history"
 	"certbook/internal/procedure"
 	"certbook/playbooks/internal/nextstep"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -59,7 +61,38 @@ func (c *Cluster) loadAgain(ctx context.Context, past *history.Resumption) (*Job
 	if err != nil {
 		return nil, err
 	}
-	job, err := c.with(options).Load(ctx, options.playbookOf(past.Run))
+	c = c.with(options)
+	job, err := c.loadUnchanged(ctx, past)
+	if err == nil {
+		return job, nil
+	}
+	// An earlier release has ignored certbook_overlays, and a timer's recovery leaves out an overlay that is refused.
+	if options.leftOutOverlays = c.overlaysUnknownTo(ctx, past.Run); options.leftOutOverlays != nil {
+		if job, err := c.with(options).loadUnchanged(ctx, past); err == nil {
+			return job, nil
+		}
+	}
+	return nil, err
+}
+
+// overlaysUnknownTo returns those overlays of the inventory that are not among the documents of a run.
+func (c *Cluster) overlaysUnknownTo(ctx context.Context, run *history.Run) (unknown []string) {
+	inventory, err := c.Inventory(ctx)
+	if err != nil {
+		return nil
+	}
+	hashes := slices.Collect(maps.Values(run.Origin.Documents))
+	for _, file := range pathsOf(inventory.Overlays) {
+		if src, err := schema.ReadSource(file); err != nil || !slices.Contains(hashes, src.SHA256()) {
+			unknown = append(unknown, file)
+		}
+	}
+	return unknown
+}
+
+// loadUnchanged loads the documents that the options name, if they are those of the run that is resumed.
+func (c *Cluster) loadUnchanged(ctx context.Context, past *history.Resumption) (*Job, error) {
+	job, err := c.Load(ctx, c.opt.playbookOf(past.Run))
 	if err != nil {
 		return nil, nextstep.WithMissedCleanup(err, past)
 	}
@@ -113,4 +146,11 @@ func (c *Cluster) wasUnattended(run string) bool {
 	replay, _ := c.replay(run) // A resume has read this log before.
 	sawTimer := func(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.Trust.Unattended }
 	return slices.ContainsFunc(overview.New(replay.Report(), time.Now()).Hosts, sawTimer)
+}
+
+func pathsOf(files []schema.Text) (paths []string) {
+	for _, file := range files {
+		paths = append(paths, file.Path())
+	}
+	return paths
 }

@@ -50,6 +50,8 @@ type machine struct {
 	at     schema.Pos
 	groups []*group // the groups that list it
 	vars   vars
+
+	hasOverlays bool // It or one of its groups has certbook_overlays.
 }
 
 func newAnsible(r *reader) *ansible {
@@ -353,6 +355,7 @@ func (a *ansible) tree(top schema.Value) {
 // readGroup reads a group and everything in it. Like Ansible, it ignores entries that
 // are not groups.
 func (a *ansible) readGroup(p pair, depth int) *group {
+	a.refuseMisplacedOverlays(p)
 	if kind := p.value.Node.Kind; kind != yaml.MappingNode && !p.value.IsNull() {
 		return nil
 	}
@@ -365,6 +368,7 @@ func (a *ansible) readGroup(p pair, depth int) *group {
 		if !a.spend(1) {
 			return g
 		}
+		a.refuseMisplacedOverlays(part)
 		inner := pairs(part.value)
 		if part.value.Node.Kind == yaml.ScalarNode && !part.value.IsNull() { // hosts: m1
 			inner = []pair{{text(part.value), part.value.Pos(), schema.Value{Node: &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}, Source: part.at.Source}}}
@@ -500,6 +504,7 @@ func (a *ansible) finish() (*schema.Inventory, error) {
 			a.join("masters", m.name, m.at)
 		}
 	}
+	a.addOverlays()
 	inv, err := a.complete()
 	if err == nil {
 		a.noteClusters(inv)

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"certbook/schema"
 )
 
 // layers says which files the variables of a host come from.
@@ -17,7 +19,10 @@ const (
 
 // inheritance is the variables that a host gets from its groups. Thousands of hosts share one, and
 // few of its hundreds of variables are settings.
-type inheritance struct{ all, settings vars }
+type inheritance struct {
+	all, settings vars
+	overlays      []schema.Value // see settings
+}
 
 // membership identifies the hosts that share an inheritance.
 type membership struct {
@@ -32,7 +37,7 @@ func isSetting(name string) bool {
 
 // lacksPrefix reports whether a name is that of a variable of Certbook, and is unlikely to mean anything else.
 func lacksPrefix(name string) bool {
-	return slices.Contains([]string{"add_sans", "auto_recover", "include_workers", "kubeconfig_users", "remove_sans", "renew_before", "renew_kubelet_server"}, name)
+	return slices.Contains([]string{"add_sans", "auto_recover", "include_workers", "kubeconfig_users", "overlays", "remove_sans", "renew_before", "renew_kubelet_server"}, name)
 }
 
 // settingsOf returns the variables of a host, with Ansible's precedence.
@@ -44,9 +49,13 @@ func (a *ansible) settingsOf(m *machine, with layers) *settings {
 	}
 	a.copyVars(s.vars, inherited.settings)
 	a.copyVars(s.vars, m.vars)
+	s.overlays = withOverlaysOf(inherited.overlays, m.vars)
 	for _, dir := range a.varDirs(with) {
-		a.copyVars(s.vars, a.varsFor(dir, "host_vars", m.name))
+		layer := a.varsFor(dir, "host_vars", m.name)
+		a.copyVars(s.vars, layer)
+		s.overlays = withOverlaysOf(s.overlays, layer)
 	}
+	m.hasOverlays = m.hasOverlays || s.overlays != nil
 	a.noteUnprefixed(s.vars)
 	return s
 }
@@ -74,15 +83,19 @@ func (a *ansible) inherit(m *machine, with layers) inheritance {
 	if known, ok := a.inheritances[key]; ok {
 		return known
 	}
-	out, groups := inheritance{vars{}, vars{}}, a.groupsOf(m)
-	a.copyVars(out.all, a.groups["all"].vars)
+	out, groups := inheritance{all: vars{}, settings: vars{}}, a.groupsOf(m)
+	add := func(layer vars) {
+		a.copyVars(out.all, layer)
+		out.overlays = withOverlaysOf(out.overlays, layer)
+	}
+	add(a.groups["all"].vars)
 	for _, g := range groups {
-		a.copyVars(out.all, g.vars)
+		add(g.vars)
 	}
 	for _, level := range [][]*group{{a.groups["all"]}, groups} {
 		for _, dir := range a.varDirs(with) {
 			for _, g := range level {
-				a.copyVars(out.all, a.varsFor(dir, "group_vars", g.name))
+				add(a.varsFor(dir, "group_vars", g.name))
 			}
 		}
 	}

@@ -26,6 +26,8 @@ type settings struct {
 	vars      vars // its own variables, and the settings of its groups
 	inherited vars // all variables of its groups
 	out       schema.Host
+
+	overlays []schema.Value // each value of certbook_overlays that it or its groups have, in the order of precedence
 }
 
 func isSSH(connection string) bool {
@@ -214,6 +216,9 @@ func (s *settings) certbookVars() {
 		v := s.vars[full]
 		if v.Node.Kind == yaml.ScalarNode {
 			value, err := s.value(v, 0)
+			if err != nil && full == overlaysVariable { // overlayFiles reports it.
+				continue
+			}
 			if err != nil {
 				s.refuse(full, "%v; write the value instead", err)
 				continue

@@ -90,12 +90,16 @@ func (o *documents) readSelected(std streams, forInit bool) (*schema.Inventory, 
 		refused := inv.Hosts[name].Refused
 		diagnostics.Append(&refused)
 	}
+	diagnostics.Append(&inv.OverlayErrors)
 	if !diagnostics.OnlyMinor() {
 		return nil, usageError{diagnostics.Err()}
 	}
 	diagnostics.Append(&inv.Notes)
 	diagnostics.Append(&inv.Remarks)
 	only := inv.Only(names)
+	if o.Limit != "" { // It may choose one of several clusters.
+		only.Overlays = inv.OverlaysFor(names)
+	}
 	if inv.Secrets.Value != "" && len(only.Hosts)+len(only.Groups) < len(inv.Hosts)+len(inv.Groups) && forInit {
 		diagnostics.Add(inv.Secrets.Pos, "the secrets are left out, as they may name other hosts or groups; give the new inventory its own")
 		only.Secrets = schema.Text{}

@@ -18,6 +18,8 @@ type Request struct {
 	Set          []string // NAME=VALUE
 	Limit        string   // hosts and groups, separated by commas
 
+	LeftOutOverlays []string // The run goes without these overlays of the inventory.
+
 	// Inventory returns the inventory with its secrets. All runs on a cluster share it.
 	Inventory func() (*schema.Inventory, error)
 

@@ -28,7 +28,7 @@ func (l *Loaded) Outline() (procedure.Outline, error) {
 		}
 	}
 	plan, isInvalid := l.trial()
-	outline := procedure.Outline{IsInvalid: isInvalid, KnowsConditions: plan != nil, Forces: l.isTrue("force")}
+	outline := procedure.Outline{IsInvalid: isInvalid, IsOfAnsible: l.Inventory.IsAnsible, KnowsConditions: plan != nil, Forces: l.isTrue("force")}
 	outline.HasOpenQuestion = plan != nil && !actions.OpenQuestions(plan).Empty()
 	outline.Files = l.siteFiles(func() *engine.Plan { return plan })
 	outline.Steps = l.outlineSteps(book, outline.Files, plan)

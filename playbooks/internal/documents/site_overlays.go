@@ -19,6 +19,13 @@ func (l *Loaded) addSiteOverlays(r Request) error {
 	changed := map[string]*schema.Playbook{name: l.Playbook}
 	var written []*schema.Overlay
 	var errs []error
+	if mistakes := l.Inventory.OverlayErrors; l.isRepair() || r.AcceptSlips {
+		for _, line := range mistakes.Lines() {
+			r.Notice("warning: " + line)
+		}
+	} else {
+		errs = append(errs, mistakes.Err())
+	}
 	for _, file := range l.siteOverlayFiles(r) {
 		overlay, err := l.readSiteOverlay(file)
 		switch {
@@ -44,7 +51,8 @@ func (l *Loaded) addSiteOverlays(r Request) error {
 
 // siteOverlayFiles returns the overlays of the inventory and of the fleet, each once, except those that -f names too.
 func (l *Loaded) siteOverlayFiles(r Request) (files []schema.Text) {
-	named := slices.Clone(l.Inventory.Overlays)
+	isLeftOut := func(file schema.Text) bool { return slices.Contains(r.LeftOutOverlays, file.Path()) }
+	named := slices.DeleteFunc(slices.Clone(l.Inventory.Overlays), isLeftOut)
 	for _, path := range r.SiteOverlays {
 		named = append(named, schema.Text{Value: path})
 	}
@@ -63,7 +71,7 @@ func (l *Loaded) readSiteOverlay(file schema.Text) (*schema.Overlay, error) {
 	src, err := schema.ReadSource(file.Path())
 	if err != nil && isFromInventory {
 		var d schema.Diagnostics
-		d.Add(file.Pos, "overlays: %v", err)
+		d.Add(file.Pos, "%s: %v", l.Inventory.OverlaysKey(), err)
 		return nil, d.Err()
 	}
 	if err != nil {

@@ -75,10 +75,10 @@ func (a Adviser) Lacks() (warnings, notes []string) {
 	lacks := func(files []procedure.File) string {
 		if len(c.Recent) > 0 {
 			return display.Message("this run lacks gates or hooks that the cluster's recent runs had: %s; "+
-				"to always run them, list the file under overlays: in the inventory", procedure.Describe(slices.Concat(files, c.Recent)))
+				"to always run them, list the file under %s in the inventory", procedure.Describe(slices.Concat(files, c.Recent)), c.OverlaysKey)
 		}
 		return display.Message("this run lacks gates or hooks that the cluster's last run had: %s; "+
-			"to always run them, list the file under overlays: in the inventory", procedure.Describe(files))
+			"to always run them, list the file under %s in the inventory", procedure.Describe(files), c.OverlaysKey)
 	}
 	isNewRun := a.Origin.Resumes+a.Origin.Undoes == ""
 	if !isNewRun {
