@@ -95,6 +95,13 @@ func newCluster(in *engine.Invocation, now time.Time) Cluster {
 // Fail records that a check has failed without a change.
 func (c *Cluster) Fail(reason string) { c.Outcome, c.Error = engine.OutcomeUnchanged, reason }
 
+// Refuse is Fail for a timer whose documents are refused. That may last until the certificates expire, so the metrics
+// keep the last known dates of the hosts that were not read.
+func (c *Cluster) Refuse(reason string) {
+	c.Fail(reason)
+	c.visit.keepsDates = true
+}
+
 // Name returns what people call the cluster: its name, its inventory, or the name of this machine.
 func (c Cluster) Name() string {
 	return display.Line(cmp.Or(c.Given, c.Inventory, c.Machine, "this machine"))

@@ -2,6 +2,7 @@ package status
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -57,15 +58,32 @@ func (c Cluster) families() []metrics.Family {
 	return families
 }
 
-// familiesOfHosts returns the metrics of 'certbook check'. They have no dates of a host that was not read just now.
+// familiesOfHosts returns the metrics of 'certbook check'. They have no dates of a host that was not read just now,
+// except after [Cluster.Refuse].
 func (c Cluster) familiesOfHosts() []metrics.Family {
 	found, skipped := c.current()
+	if c.visit.keepsDates {
+		found.Hosts = c.withLastKnown(found.Hosts)
+	}
 	if n := len(c.Unfinished); n > 0 && len(found.Hosts) > 0 { // A check reports that on the same host.
 		hasStoppedThere := func(h overview.HostCheck) bool { return h.Host == c.Unfinished[n-1].host }
 		host := &found.Hosts[max(0, slices.IndexFunc(found.Hosts, hasStoppedThere))]
 		host.Findings = append(slices.Clip(host.Findings), engine.Finding{Code: codes.RunUnfinished})
 	}
 	return overview.Metrics(found, skipped...)
+}
+
+// withLastKnown adds the certificates of the other hosts to those that were just read. These hosts count as unchecked.
+func (c Cluster) withLastKnown(hosts []overview.HostCheck) []overview.HostCheck {
+	for _, h := range c.Hosts {
+		if h.Expiry == nil || c.wasJustRead(h) || c.observationOf(h).IsExcluded {
+			continue
+		}
+		h.Error = cmp.Or(h.Error, c.Error)
+		hosts = slices.DeleteFunc(hosts, func(other overview.HostCheck) bool { return other.Host == h.Host })
+		hosts = append(hosts, h)
+	}
+	return hosts
 }
 
 func number(b bool) float64 {

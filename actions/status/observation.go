@@ -46,6 +46,8 @@ type visit struct {
 	isSilent  bool // It is such a run, and has no channels.
 	hasCheck  bool // A check has followed the run, and the hosts are as that has found them.
 
+	keepsDates bool // See [Cluster.Refuse].
+
 	formerKeys history.Cluster // [Store.Recognize] has found these.
 
 	roots map[string]string // See [engine.Invocation.Roots].

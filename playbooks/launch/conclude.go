@@ -101,10 +101,15 @@ func (c *Cluster) publish(ctx context.Context, found *status.Cluster, id string)
 // NotStarted records in the status and the metrics that a run has ended without a result, as when a document has a
 // mistake, and tells the channels.
 func (c *Cluster) NotStarted(ctx context.Context, reason error) {
-	problem, _ := advice.SplitNext(reason) // The status chooses the next step itself.
-	text, _ := schema.Redact("", problem)
-	found := status.Failed(c.identity(ctx), text, time.Now())
+	found := status.Failed(c.identity(ctx), publicText(reason), time.Now())
 	c.publish(ctx, &found, history.NewID(found.Checked))
+}
+
+// publicText returns an error as the status has it: without secrets, and without its next step, which that chooses itself.
+func publicText(reason error) string {
+	problem, _ := advice.SplitNext(reason)
+	text, _ := schema.Redact("", problem)
+	return text
 }
 
 // identity returns by what the status tells this cluster from others, even if its inventory cannot be read.

@@ -178,9 +178,23 @@ func (j *fleetJob) prepare(ctx context.Context, args []string, order standalone.
 	j.HasYes = j.yes && !j.forTimer
 	j.ChecksQuestions = !j.HasYes
 	if err := j.examine(ctx, j.playbook, nil); err != nil {
-		return err
+		return j.afterRefusal(ctx, err)
 	}
 	return j.requireCanaries(order.Dismiss)
+}
+
+// afterRefusal lets a timer whose documents are refused recover its expired clusters, and adds that to the reason.
+func (j *fleetJob) afterRefusal(ctx context.Context, reason error) error {
+	if !j.isUnattended() || errors.Is(reason, launch.ErrInterrupted) {
+		return reason
+	}
+	surviveSIGPIPE()
+	signalled, stop := untilSignal(ctx)
+	defer stop()
+	for _, line := range j.RecoverDespiteRefusal(ctx, j.playbook, signalled.Done()) {
+		reason = errors.Join(reason, errors.New(line))
+	}
+	return reason
 }
 
 // requireCanaries refuses a rollout that leaves out the canary on which its playbook has failed. As long as that

@@ -41,12 +41,38 @@ func runUnattended(ctx context.Context, std streams, docs documents, opt options
 	if errors.Is(err, launch.ErrInterrupted) {
 		err = &exitError{code: 130, text: display.Message("interrupted while waiting for another run; nothing was changed")}
 	}
+	if errors.Is(err, launch.ErrInvalid) {
+		return l.finishRefused(ctx, cluster, playbook, err)
+	}
 	if err != nil {
 		cluster.NotStarted(ctx, err)
 		return err
 	}
 	etcdErr := l.finishEtcd(ctx, r)
 	return l.worseOf(etcdErr, l.finishUnattended(ctx, cluster, r), r)
+}
+
+// finishRefused ends a timer whose documents are refused. It fails for that reason even if it has recovered the cluster.
+func (l job) finishRefused(ctx context.Context, cluster *launch.Cluster, playbook string, refusal error) error {
+	var recovery *launch.Job
+	r, err := l.execute(ctx, false, func(ctx context.Context, ctl launch.Control) (r *launch.Result, err error) {
+		recovery, r, err = cluster.AfterRefusal(ctx, playbook, refusal, maxWait, ctl)
+		return r, err
+	})
+	if recovery == nil {
+		return refusal
+	}
+	if l.Job = recovery; err == nil && r.Report.Run.Plan {
+		err = l.outcome(r)
+	} else if err == nil {
+		err = l.finish(ctx, r)
+	}
+	if r.Result != nil && r.Outcome == launch.Manual { // Changes that are left halfway are the worse news.
+		exitCode(l.prompts.std, refusal)
+		return err
+	}
+	exitCode(l.prompts.std, err)
+	return refusal
 }
 
 // finishUnattended prints the result of a timer's run or check, and returns the error for its exit code.

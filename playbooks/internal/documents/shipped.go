@@ -15,6 +15,15 @@ func IsShipped(document *schema.Source) bool { return strings.HasPrefix(document
 // playbook.
 func (l *Loaded) BasedOn() string { return basedOn(l.Playbook) }
 
+// OriginalOf is [Loaded.BasedOn] for the name or the path of a playbook, which may have mistakes.
+func OriginalOf(playbook string) string {
+	book, _ := ReadUnsharedPlaybook(playbook) // A playbook with mistakes may still be returned.
+	if book == nil {
+		return ""
+	}
+	return basedOn(book)
+}
+
 func basedOn(book *schema.Playbook) string {
 	if IsShipped(book.Source) { // One that an earlier release has kept has no based_on.
 		return playbooks.Listed(book.Name.Value)

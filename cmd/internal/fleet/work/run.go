@@ -64,9 +64,11 @@ func (c Cluster) storedReport(rec *record) fleet.Report {
 // change returns the result of the task's run if that has ended, resumes what was cut off, or runs what is due.
 func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 	playbook, left := rec.Task.Playbook, c.unfinished()
-	job, err := c.Load(ctx, playbook)
-	if err != nil {
-		return failure(err)
+	job, refusal := c.Load(ctx, playbook)
+	if refusal != nil {
+		if job, _ = c.resumption(ctx, left, playbook); job == nil { // What keeps a new run from starting does not stop that.
+			return c.refused(ctx, playbook, refusal)
+		}
 	}
 	start := func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
 		return job.Unattended(ctx, 0, ctl)

@@ -39,8 +39,13 @@ func (c Cluster) runs() history.Dir { return history.Dir(c.RunDir) }
 // Load reads the documents. Requests to an external CA get a directory for each cluster, as the hosts
 // of several may have the same names.
 func (c Cluster) Load(ctx context.Context, playbook string) (*launch.Job, error) {
-	job, err := launch.New(c.Options).Load(ctx, playbook)
-	if err != nil {
+	return c.loadWithOwnExchange(func(o launch.Options) (*launch.Job, error) { return launch.New(o).Load(ctx, playbook) })
+}
+
+// loadWithOwnExchange is Load for the job that a function returns, which may be nil.
+func (c Cluster) loadWithOwnExchange(load func(launch.Options) (*launch.Job, error)) (*launch.Job, error) {
+	job, err := load(c.Options)
+	if job == nil || err != nil {
 		return nil, err
 	}
 	plan, err := job.Compile()
@@ -50,7 +55,7 @@ func (c Cluster) Load(ctx context.Context, playbook string) (*launch.Job, error)
 	for _, name := range plan.HostNames() {
 		if dir, ok := plan.Hosts[name].Vars["exchange"].(string); ok && dir != "" {
 			c.Set = append(slices.Clip(c.Set), "exchange="+strconv.Quote(filepath.Join(dir, c.Name)))
-			return launch.New(c.Options).Load(ctx, playbook)
+			return load(c.Options)
 		}
 	}
 	return job, nil
