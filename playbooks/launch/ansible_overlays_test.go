@@ -18,12 +18,16 @@ func newAnsibleOutage(t *testing.T) *outage {
 	return o
 }
 
-func TestRunIsResumedWithoutTheOverlaysThatItHasNotHad(t *testing.T) {
+func TestRunIsResumedAndUndoneWithoutTheOverlaysThatItHasNotHad(t *testing.T) {
 	o := newAnsibleOutage(t)
 	o.opt.leftOutOverlays = []string{filepath.Join(o.dir, "site.yaml")}
 	run := o.fail(true).Report.Run.ID
 	_, err := New(Options{RunDir: o.opt.RunDir}).Resume(t.Context(), run)
 	assert.NoError(t, err)
+
+	rollback, err := New(Options{RunDir: o.opt.RunDir}).Rollback(t.Context(), run)
+	require.NoError(t, err)
+	assert.NoError(t, rollback.earlier.undo.Missing)
 }
 
 func TestRunIsNotResumedWithoutAnOverlayThatItHasHad(t *testing.T) {

@@ -3,7 +3,6 @@ package launch
 import (
 	"context"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"certbook/engine/history"
 	"certbook/internal/procedure"
 	"certbook/playbooks/internal/nextstep"
-	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -61,33 +59,7 @@ func (c *Cluster) loadAgain(ctx context.Context, past *history.Resumption) (*Job
 	if err != nil {
 		return nil, err
 	}
-	c = c.with(options)
-	job, err := c.loadUnchanged(ctx, past)
-	if err == nil {
-		return job, nil
-	}
-	// An earlier release has ignored certbook_overlays, and a timer's recovery leaves out an overlay that is refused.
-	if options.leftOutOverlays = c.overlaysUnknownTo(ctx, past.Run); options.leftOutOverlays != nil {
-		if job, err := c.with(options).loadUnchanged(ctx, past); err == nil {
-			return job, nil
-		}
-	}
-	return nil, err
-}
-
-// overlaysUnknownTo returns those overlays of the inventory that are not among the documents of a run.
-func (c *Cluster) overlaysUnknownTo(ctx context.Context, run *history.Run) (unknown []string) {
-	inventory, err := c.Inventory(ctx)
-	if err != nil {
-		return nil
-	}
-	hashes := slices.Collect(maps.Values(run.Origin.Documents))
-	for _, file := range pathsOf(inventory.Overlays) {
-		if src, err := schema.ReadSource(file); err != nil || !slices.Contains(hashes, src.SHA256()) {
-			unknown = append(unknown, file)
-		}
-	}
-	return unknown
+	return c.with(options).withOverlaysOf(ctx, past.Run, func(c *Cluster) (*Job, error) { return c.loadUnchanged(ctx, past) })
 }
 
 // loadUnchanged loads the documents that the options name, if they are those of the run that is resumed.
@@ -146,11 +118,4 @@ func (c *Cluster) wasUnattended(run string) bool {
 	replay, _ := c.replay(run) // A resume has read this log before.
 	sawTimer := func(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.Trust.Unattended }
 	return slices.ContainsFunc(overview.New(replay.Report(), time.Now()).Hosts, sawTimer)
-}
-
-func pathsOf(files []schema.Text) (paths []string) {
-	for _, file := range files {
-		paths = append(paths, file.Path())
-	}
-	return paths
 }

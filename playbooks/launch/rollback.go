@@ -135,13 +135,15 @@ func (c *Cluster) planOf(ctx context.Context, run *history.Run) (*engine.Plan, e
 	if err := o.Repeat(run); err != nil {
 		return nil, err
 	}
-	c = c.with(o)
-	docs, err := c.loadDocuments(ctx, o.playbookOf(run))
+	j, err := c.with(o).withOverlaysOf(ctx, run, func(c *Cluster) (*Job, error) {
+		docs, err := c.loadDocuments(ctx, o.playbookOf(run))
+		if err != nil {
+			return nil, err
+		}
+		j := &Job{cluster: c, docs: docs}
+		return j, j.useDocumentsOf(run)
+	})
 	if err != nil {
-		return nil, err
-	}
-	j := &Job{cluster: c, docs: docs}
-	if err := j.useDocumentsOf(run); err != nil {
 		return nil, err
 	}
 	j.earlier = earlierRuns{firstAttempt: run.ID, started: run.Started}
