@@ -30,8 +30,7 @@ func (j *Job) checkQuestions(plan *engine.Plan, m mode) error {
 // openQuestions returns the confirm steps that neither their authors nor --yes have answered for an unattended run.
 // A run that brings a cluster back, or finishes another run, passes them.
 func (j *Job) openQuestions(plan *engine.Plan) *schema.Diagnostics {
-	o := j.cluster.opt
-	if o.RolloutHasYes || o.fixesCluster() || j.BasedOn() == "recover" || j.BasedOn() == "rollback" {
+	if j.cluster.opt.RolloutHasYes || j.docs.MustStart() {
 		return &schema.Diagnostics{}
 	}
 	return actions.OpenQuestions(plan)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
 	"certbook/actions/status"
 	"certbook/engine/history"
 	"certbook/internal/procedure"
@@ -86,8 +88,11 @@ func (c *Cluster) readCertificates(ctx context.Context, stop <-chan struct{}) (f
 	adviser.Members = slices.Collect(maps.Keys(check.docs.Inventory.Hosts))
 	found = adviser.Status(end)
 	found.LastDays = r.LastDays
-	host, _ := firstChecked(r.Report)
-	return found, host != ""
+	return found, slices.ContainsFunc(found.Hosts, hasDates)
+}
+
+func hasDates(h overview.HostCheck) bool {
+	return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.NotAfter != "" })
 }
 
 // setting is a file or a variable that the options or the inventory give a run.
