@@ -122,7 +122,7 @@ func (b *builder) mayBeSkipped(steps []stepInPlay, onHost string, reader stepInP
 	}
 	// A hook only cleans up where the run has begun its work, but finally also runs behind a closed gate.
 	holdsSourceBack := func(gate stepInPlay) bool {
-		letsFinallyRun := gate.play == reader.play || gate.placed != nil || gate.followsCommand
+		letsFinallyRun := gate.play == reader.play || gate.placed != nil && !gate.play.isImplied || gate.followsWork
 		return gate.spec.Postpones && gate.Off == "" && letsFinallyRun && !source.isSurvey
 	}
 	isInFinally := reader.isCleanup && reader.placed == nil

@@ -139,9 +139,9 @@ func (b *builder) checkCleanupsBehindGates() {
 			if gate.guarding == notAGate || gate.placed != nil || gate.isBuiltIn() || onlyWaitsForAnswer {
 				continue
 			}
-			command, hosts := b.plan.commandBefore(i, j)
-			gate.followsCommand = command != ""
-			cleanup := firstPlayThatActs(b.plan.Plays[i+1:], hosts)
+			earlier := b.plan.actionsBefore(i, j)
+			gate.followsWork = slices.ContainsFunc(earlier, func(step stepInPlay) bool { return !step.isLookup })
+			command, cleanup := b.plan.commandWithCleanup(earlier, i)
 			if cleanup == "" || play.hasOnlyGates() {
 				continue
 			}
@@ -150,7 +150,7 @@ func (b *builder) checkCleanupsBehindGates() {
 				Message: display.Message("the gate %s would also hold back the play %q, which may be the cleanup of the step %s",
 					gate.ID, cleanup, command),
 				Hint: display.Message("move the gate to a play of its own, as in {name: gates, hosts: [%s], steps: [...]}; "+
-					"put that play before the step %s if it needs a cleanup", play.Group, command),
+					"put that play before the step %s if it needs a cleanup, and give it read_only: true if it only asks", play.Group, command),
 			})
 			if gate.guarding == laterWork {
 				gate.setGuards(restOfPlay)
@@ -159,47 +159,54 @@ func (b *builder) checkCleanupsBehindGates() {
 	}
 }
 
-// commandBefore returns the ID of the user's first command that may leave something behind before a gate is asked, and
-// the hosts of the gate on which any such command runs. The gate is given by the indexes of its play and of itself.
-func (p *Plan) commandBefore(playIndex, gateIndex int) (first string, hosts map[string]bool) {
-	hasCommand := map[string]bool{}
-	hosts = map[string]bool{}
-	for i, play := range p.Plays[:playIndex+1] {
-		steps := play.Steps
-		if i == playIndex {
-			steps = steps[:gateIndex]
-		}
-		for _, step := range steps {
-			isLookupOfGate := step.isLookup && (i == playIndex || play.hasOnlyGates())
-			if !step.isCommand() || !step.isUsersAction() || isLookupOfGate {
-				continue
-			}
-			for _, host := range play.Hosts() {
-				hasCommand[host] = true
-			}
-			for _, host := range p.Plays[playIndex].Hosts() {
-				if hasCommand[host] {
-					hosts[host] = true
-				}
-			}
-			if first == "" && len(hosts) > 0 {
-				first = step.ID
+// actionsBefore returns the steps of the user that may leave something behind before a gate is asked. The gate is given
+// by the indexes of its play and of itself.
+func (p *Plan) actionsBefore(playIndex, gateIndex int) (found []stepInPlay) {
+	for i := range p.Plays[:playIndex+1] {
+		play := &p.Plays[i]
+		for j := range play.Steps {
+			isEarlier := i < playIndex || j < gateIndex
+			if isEarlier && play.Steps[j].isUsersAction() {
+				found = append(found, stepInPlay{&play.Steps[j], play})
 			}
 		}
 	}
-	return first, hosts
+	return found
 }
 
-// firstPlayThatActs returns the name of the first of some plays in which a step of the user acts for one of some hosts,
-// or "". The steps in finally do not count, because they run behind a gate that follows a command.
-func firstPlayThatActs(plays []PlannedPlay, hosts map[string]bool) string {
-	for _, play := range plays {
-		hasHost := slices.ContainsFunc(play.Hosts(), func(host string) bool { return hosts[host] })
-		if hasHost && slices.ContainsFunc(play.Steps, func(step PlannedStep) bool { return step.isUsersAction() }) {
-			return play.Name
+// commandWithCleanup returns the ID of one of some commands, and the name of a play after that of a gate which may be its
+// cleanup on a host of the gate. Both are "" if there is none. The steps in finally do not count, because they still run.
+func (p *Plan) commandWithCleanup(earlier []stepInPlay, playOfGate int) (command, cleanup string) {
+	own := &p.Plays[playOfGate]
+	for _, step := range earlier {
+		if !step.isCommand() {
+			continue
+		}
+		// A command that only the gate reads may still be a drain. That is harmless, and so is its cleanup.
+		seemsToBeLookup := step.isLookup && (step.play == own || step.play.hasOnlyGates())
+		mayCleanUp := func(later PlannedStep) bool {
+			return later.isUsersAction() && (!seemsToBeLookup || !later.changesSomeHost())
+		}
+		for _, later := range p.Plays[playOfGate+1:] {
+			if slices.ContainsFunc(later.Steps, mayCleanUp) && shareHost(*step.play, *own, later) {
+				return step.ID, later.Name
+			}
 		}
 	}
-	return ""
+	return "", ""
+}
+
+// shareHost reports whether some host is in each of the plays.
+func shareHost(plays ...PlannedPlay) bool {
+	count := map[string]int{}
+	for _, play := range plays {
+		for _, host := range play.Hosts() {
+			if count[host]++; count[host] == len(plays) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // isUsersAction reports whether the user has written the step into a play, and it does more than ask or wait.

@@ -52,20 +52,22 @@ func TestGateBetweenACommandAndALaterPlay(t *testing.T) {
 		guarded = "steps: [" + closedOnM2 + ", " + changeOfA + "]"
 		drains  = "steps: [" + drainStep + "]"
 		cleans  = "steps: [" + undrainStep + "]"
-		lookup  = "{id: ask, action: command, with: {key: ask, harmless: true}}, {id: gate, action: later, when: steps.ask.changed}"
+		lookup  = drainStep + ", {id: gate, action: later, when: steps.drain.changed}"
 	)
 	for name, c := range map[string]struct {
 		plays     string
 		isRefused bool
 		did       string // A refused playbook does this in a repair.
 	}{
-		"the command has an earlier play": {playsOnM2(drains, guarded, cleans), true, "m2 say drain, m2 say undrain"},
-		"it is in the gate's play":        {playsOnM2("steps: ["+drainStep+", "+closedOnM2+", "+changeOfA+"]", cleans), true, "m2 say drain, m2 say undrain"},
-		"it comes after the gate":         {playsOnM2("steps: ["+closedOnM2+", "+drainStep+"]", cleans), false, ""},
-		"the gate has a play of its own":  {playsOnM2(drains, "steps: ["+closedOnM2+"]", "steps: ["+changeOfA+"]"), false, "m2 say drain"},
-		"the cleanup is in finally":       {playsOnM2(drains, guarded, "steps: [{id: look, action: look}], finally: ["+undrainStep+"]"), false, "m2 say drain, m2 say undrain"},
-		"only the gate reads the command": {playsOnM2("steps: ["+lookup+", "+changeOfA+"]", cleans), false, "m2 say ask"},
-		"it is for another host":          {strings.Replace(playsOnM2(drains, guarded, cleans), "hosts: m2", "hosts: m1", 1), false, "m1 say drain"},
+		"the command has an earlier play":  {playsOnM2(drains, guarded, cleans), true, "m2 say drain, m2 say undrain"},
+		"it is in the gate's play":         {playsOnM2("steps: ["+drainStep+", "+closedOnM2+", "+changeOfA+"]", cleans), true, "m2 say drain, m2 say undrain"},
+		"it comes after the gate":          {playsOnM2("steps: ["+closedOnM2+", "+drainStep+"]", cleans), false, ""},
+		"the gate has a play of its own":   {playsOnM2(drains, "steps: ["+closedOnM2+"]", "steps: ["+changeOfA+"]"), false, "m2 say drain"},
+		"the cleanup is in finally":        {playsOnM2(drains, guarded, "steps: [{id: look, action: look}], finally: ["+undrainStep+"]"), false, "m2 say drain, m2 say undrain"},
+		"only the gate reads the command":  {playsOnM2("steps: ["+lookup+", "+changeOfA+"]", "steps: [{id: b, action: set, with: {key: b}}]"), false, "m2 say drain"},
+		"that may be a drain all the same": {playsOnM2("steps: ["+lookup+", "+changeOfA+"]", cleans), true, "m2 say drain, m2 say undrain"},
+		"finally follows a change":         {playsOnM2("steps: [{id: b, action: set, with: {key: b}}]", guarded, "steps: [{id: look, action: look}], finally: ["+undrainStep+"]"), false, "m2 set b, m2 say undrain"},
+		"it is for another host":           {strings.Replace(playsOnM2(drains, guarded, cleans), "hosts: m2", "hosts: m1", 1), false, "m1 say drain"},
 	} {
 		documents := compiler(t, c.plays)
 		_, err := documents.Compile()
@@ -82,7 +84,7 @@ func TestGateBetweenACommandAndALaterPlay(t *testing.T) {
 
 func TestImpliedHookPointComesAfterTheChecks(t *testing.T) {
 	t.Parallel()
-	plays := playsOnM2("steps: [{id: look, action: look}]", "steps: ["+drainStep+"]", "steps: ["+changeOfA+"]")
+	plays := playsOnM2("steps: [{id: look, action: look}]", "steps: ["+drainStep+"]", "steps: ["+changeOfA+"], finally: ["+undrainStep+"]")
 	w := newWorld()
 	rep := w.runCompiled(t, compilerWithOverlay(t, plays, freezeOfSite))
 	require.Equal(t, []string{"m2"}, rep.Postponed())
@@ -117,10 +119,11 @@ insert:
 `
 	const cleanup = "- {at: after_run, steps: [{id: end, action: set, when: steps.ask.changed, with: {key: end}}]}"
 	for name, c := range map[string]struct{ kind, more, want string }{
-		"a query":                         {"asks", cleanup, ""},
-		"a harmless command":              {"harmless", "", ""},
-		"a change":                        {"undo", "", "a gate needs the step ask, which may change something"},
-		"one that a left-out hook reads:": {"harmless", cleanup, "no hook point for the step end, which also reads it"},
+		"a query":                        {"asks", cleanup, ""},
+		"a harmless command":             {"harmless", "", ""},
+		"a change":                       {"undo", "", "a gate needs the step ask, which may change something"},
+		"one that a left-out hook reads": {"harmless", cleanup, "no hook point for the step end, which may be its cleanup"},
+		"that hook reads its gate":       {"harmless", strings.Replace(cleanup, "ask.changed", "gate.skipped", 1), "no hook point for the step end"},
 	} {
 		documents := compilerWithOverlay(t, playsOnM2("steps: ["+changeOfA+"]"), strings.Replace(overlay, "KIND", c.kind, 1)+c.more)
 		set := documents.Registry["set"]
@@ -167,18 +170,40 @@ func killedAtEachEvent(t *testing.T, plan *engine.Plan) iter.Seq2[*world, engine
 func TestResumeInAFreezeFinishesOnlyTheHostsThatWereBegun(t *testing.T) {
 	t.Parallel()
 	plays := strings.ReplaceAll(playsOnM2("steps: ["+drainStep+"]", "steps: ["+changeOfA+"]", "steps: ["+undrainStep+"]"), "hosts: m2", "hosts: [m1, m2], serial: 1")
-	frozen, err := compilerWithOverlay(t, plays, freezeOfSite).Compile()
-	require.NoError(t, err)
-	for w, past := range killedAtEachEvent(t, compile(t, plays)) {
-		logged := slices.Clone(w.events)
-		rep := w.runner().Run(t.Context(), frozen.Remaining(past), engine.Origin{})
-		require.NoError(t, rep.Err, w.did())
-		for _, host := range []string{"m1", "m2"} {
-			wasBegun := slices.ContainsFunc(logged, func(e engine.Event) bool { return e.Kind == engine.StepIntent && e.Host == host })
-			require.Equal(t, wasBegun, strings.Contains(w.did(), host+" say undrain"), w.did())
-			require.Equal(t, wasBegun, w.keys[host+"/a"] == "done", w.did())
-			require.Equal(t, !wasBegun, slices.Contains(rep.Postponed(), host), w.did())
+	const failingLookup = "version: 1\ninsert: [{at: before_run, steps: [{id: ask, action: command, with: {key: ask, harmless: true}}, " +
+		"{id: freeze, action: later, when: steps.ask.changed}]}]"
+	for _, overlay := range []string{freezeOfSite, failingLookup} {
+		frozen, err := compilerWithOverlay(t, plays, overlay).Compile()
+		require.NoError(t, err)
+		for w, past := range killedAtEachEvent(t, compile(t, plays)) {
+			logged := slices.Clone(w.events)
+			w.fail["m1 say ask harmless"], w.fail["m2 say ask harmless"] = -1, -1
+			rep := w.runner().Run(t.Context(), frozen.Remaining(past), engine.Origin{})
+			for _, host := range []string{"m1", "m2"} {
+				wasBegun := slices.ContainsFunc(logged, func(e engine.Event) bool { return e.Kind == engine.StepIntent && e.Host == host })
+				require.Equal(t, wasBegun, strings.Contains(w.did(), host+" say undrain"), w.did())
+				require.Equal(t, wasBegun, w.keys[host+"/a"] == "done", w.did())
+				if rep.Err == nil {
+					require.Equal(t, !wasBegun, slices.Contains(rep.Postponed(), host), w.did())
+				}
+			}
 		}
+	}
+}
+
+// TestResumeFinishesThePlaysBehindAGateThatHasNotHeldThem starts with a gate that only guards its play, as in release 0.15.0.
+func TestResumeFinishesThePlaysBehindAGateThatHasNotHeldThem(t *testing.T) {
+	t.Parallel()
+	plays := playsOnM2("steps: ["+closedOnM2+", "+changeOfA+"]", "steps: ["+drainStep+"]", "steps: [{id: look, action: look}]", "steps: ["+undrainStep+"]")
+	builtIn := compiler(t, plays)
+	builtIn.Playbook.Source.Name = "<book.yaml>"
+	first, err := builtIn.Compile()
+	require.NoError(t, err)
+	for w, past := range killedAtEachEvent(t, first) {
+		wasDrained := slices.ContainsFunc(w.events, func(e engine.Event) bool { return e.Kind == engine.StepIntent })
+		require.NoError(t, w.runner().Run(t.Context(), compile(t, plays).Remaining(past), engine.Origin{}).Err)
+		require.Equal(t, wasDrained, strings.Contains(w.did(), "say undrain"), w.did())
+		require.Empty(t, w.keys["m2/a"])
 	}
 }
 

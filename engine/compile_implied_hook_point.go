@@ -118,10 +118,6 @@ func (c Compiler) playsToHold(playbook *schema.Playbook) (firstPlay string, host
 	return firstPlay, slices.Compact(hosts)
 }
 
-func (p *Plan) hasImpliedHookPoint() bool {
-	return slices.ContainsFunc(p.Plays, func(play PlannedPlay) bool { return play.isImplied })
-}
-
 func unusedPlayName(playbook *schema.Playbook, name string) string {
 	for slices.ContainsFunc(playbook.Plays, func(play schema.Play) bool { return play.Name.Value == name }) {
 		name = "gates " + name
@@ -156,8 +152,12 @@ func (b *builder) finishImpliedHookPoint(implied *impliedHookPoint) {
 		}
 		for _, hook := range implied.leftOut { // That hook may be there to take back what the step has done.
 			acts := hook.Off == "" && b.Registry.actionAtPlace(hook.Action.Value).Acts
-			if acts && reads.Of(hook, reads.AllKeys).Has("steps", step.ID) {
-				b.errs.Add(step.pos, "a gate needs the step %s, but playbook %q has no hook point for the step %s, which also reads it",
+			readsGateOrLookup := slices.ContainsFunc(reads.Of(hook, reads.AllKeys).FieldsOf("steps"), func(id string) bool {
+				at := play.index(id)
+				return at >= 0 && (id == step.ID || slices.Contains(play.Steps[at].stepsRead(), step.ID))
+			})
+			if acts && readsGateOrLookup {
+				b.errs.Add(step.pos, "a gate needs the step %s, but playbook %q has no hook point for the step %s, which may be its cleanup",
 					step.ID, b.plan.Name, hook.ID.Value).Hint = "if " + step.ID + " changes nothing, give it read_only: true; otherwise " + fix
 			}
 		}

@@ -175,8 +175,8 @@ type PlannedStep struct {
 	isLookup bool    // It changes nothing, and only gates read its result.
 	isSurvey bool    // It also runs on a host that a gate in an earlier play holds back.
 
-	readsDates     bool // It checks the certificates before any change, and no gate at an implied hook point holds it back.
-	followsCommand bool // It is a gate, and a command before it may need a cleanup.
+	readsDates  bool // It checks the certificates before any change, and no gate at an implied hook point holds it back.
+	followsWork bool // It is a gate, and a step of the user before it may need a cleanup.
 
 	// Most hosts use the bound step in shared, so hosts alone says nothing about a step. Read these
 	// fields with the methods bound and bounds. A step with each has only items.

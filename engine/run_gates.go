@@ -36,11 +36,8 @@ func (p *Plan) plannedGates() (gates []plannedGate) {
 func (s *stepRun) heldBack() (reason string, steps guarded) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.places.postponed != "" && !s.inFinally() && !s.step.readsDates {
-		return s.places.postponed, restOfRun
-	}
-	if s.places.closed != "" && s.plan.hasImpliedHookPoint() && !s.inFinally() && !s.play.isImplied && !s.hasBegunHost(s.h.name) {
-		return s.places.closed, restOfRun // The playbook may have no before_host, whose opener would say that.
+	if reason := s.reasonOfHooks(); reason != "" {
+		return reason, restOfRun
 	}
 	for _, gate := range s.gates {
 		if !s.isBehind(gate) {
@@ -58,13 +55,27 @@ func (s *stepRun) heldBack() (reason string, steps guarded) {
 	return "", notAGate
 }
 
+// reasonOfHooks returns why a closed gate at a hook point keeps the step from running, or "".
+func (s *stepRun) reasonOfHooks() string {
+	if s.places.isHeldFromStart && !s.play.isImplied { // Not even finally has anything to clean up on a host that was not begun.
+		if s.step.placed != nil && s.inFinally() || s.step.readsDates || s.hasBegunHost(s.h.name) {
+			return ""
+		}
+		return cmp.Or(s.places.postponed, s.places.closed)
+	}
+	if s.inFinally() {
+		return ""
+	}
+	return s.places.postponed
+}
+
 // isBehind reports whether a gate that the host has passed guards the step. The steps in finally clean up, so a gate only
-// guards them if it is in an earlier play, and follows no command. Hooks in finally find out by themselves that nothing has changed.
+// guards them if it is in an earlier play, and follows no work. Hooks in finally find out by themselves that nothing has changed.
 func (s *stepRun) isBehind(gate plannedGate) bool {
 	if gate.play == s.playIndex() {
 		return !s.inFinally()
 	}
-	mayCleanUp := s.inFinally() && (s.step.placed != nil || gate.step.followsCommand)
+	mayCleanUp := s.inFinally() && (s.step.placed != nil || gate.step.followsWork)
 	return gate.step.guarding.reachesLaterPlays() && gate.play < s.playIndex() && !s.step.isSurvey && !mayCleanUp
 }
 
@@ -76,14 +87,22 @@ func (s *stepRun) playIndex() int {
 // mustFinishDespite reports whether the step has to run although a gate has closed since an earlier attempt. That
 // attempt has left the host half done, in this play or in a later one that the gate guards.
 func (s *stepRun) mustFinishDespite(gate *PlannedStep) bool {
+	if gate.guarding == laterWork && s.hasActedBehind(gate) {
+		return true
+	}
 	if earlier := s.plan.past.results[s.h.name][gate.ID]; earlier != nil && earlier.postponed != "" {
-		// Up to release 0.15.0, a run went on with the later plays behind such a gate.
-		isLaterPlay := s.play.index(gate.documentID) < 0
-		return gate.guarding == laterWork && isLaterPlay && s.playIsHalfDone()
+		return false
 	}
 	isHalfDone := func(play PlannedPlay) bool { return s.isHalfDone(s.h.name, play) }
 	guardsLaterPlays := gate.guarding.reachesLaterPlays() && gate.placed == nil
 	return s.playIsHalfDone() || guardsLaterPlays && slices.ContainsFunc(s.plan.Plays[s.playIndex():], isHalfDone)
+}
+
+// hasActedBehind reports whether the step is in a play after that of a gate, and earlier attempts have acted on its host
+// in such a play. The gate was open then, or release 0.15.0 has gone on with the later plays although it was closed.
+func (s *stepRun) hasActedBehind(gate *PlannedStep) bool {
+	playOfGate := slices.IndexFunc(s.plan.Plays, func(play PlannedPlay) bool { return play.index(gate.documentID) >= 0 })
+	return s.playIndex() > playOfGate && s.hasActedIn(s.h.name, s.plan.Plays[playOfGate+1:])
 }
 
 // isHalfDone reports whether earlier attempts have begun to change a host in a play, and have not finished that.
@@ -161,6 +180,7 @@ func (s *stepRun) postponeRun(status Status, res Result) Result {
 	mustFinish := s.hasHalfDoneHost()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.places.isHeldFromStart = s.places.isHeldFromStart || s.play.isImplied
 	if !mustFinish {
 		s.places.postponed = cmp.Or(s.places.postponed, res.Postponed)
 		return res
@@ -195,8 +215,10 @@ func (s *stepRun) hasHalfDoneHost() bool {
 
 // hasBegunHost reports whether earlier attempts have acted on a host in any play of the playbook. A later play may be
 // the cleanup of that.
-func (x *execution) hasBegunHost(host string) bool {
-	return slices.ContainsFunc(x.plan.Plays, func(play PlannedPlay) bool {
+func (x *execution) hasBegunHost(host string) bool { return x.hasActedIn(host, x.plan.Plays) }
+
+func (x *execution) hasActedIn(host string, plays []PlannedPlay) bool {
+	return slices.ContainsFunc(plays, func(play PlannedPlay) bool {
 		at := x.plan.past.play(host, play.Name)
 		return (at.HasActed || at.OwesFinally) && !play.isImplied
 	})

@@ -55,6 +55,8 @@ type placesState struct {
 	postponed string // Why the whole run was postponed, or "". From then on, only the steps in finally run.
 	closed    string // Why a resumed run only finishes its half-done hosts and begins no other, or "".
 	lastHost  string // The steps at after_run run on this host.
+
+	isHeldFromStart bool // A gate at the implied hook point is closed.
 }
 
 // opener is the action of a step that opens a place. Its arguments come from the key "with" of that place

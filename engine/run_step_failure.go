@@ -17,6 +17,10 @@ func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 		err = lostContactError{loss} // A plan does not reconnect, but its caller may repeat it.
 	}
 	err = s.explainResumeFailure(ctx, err)
+	if s.play.isImplied && ctx.Err() == nil && !isLostContact(err) && s.hasHalfDoneHost() { // The gate counts as closed.
+		s.end(StatusOK, Event{Kind: StepOK}, Result{Postponed: err.Error()})
+		return
+	}
 	failed := Event{Kind: StepFailed, Error: err.Error(), Attempt: s.attempt, Lost: isLostContact(err)}
 	failed.CutOff = failed.Lost || ctx.Err() != nil
 	failed.Ended = isUnseenEnd(err)

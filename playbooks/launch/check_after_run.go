@@ -6,10 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions"
 	"certbook/actions/certs/overview"
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/playbooks/internal/nextstep"
+	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -68,10 +70,23 @@ func (j *Job) needsCheck(r *Result, m mode) bool {
 	if r.Err != nil && failure.NeedsCheck() {
 		return true
 	}
+	if m.unattended && j.holdsRenewalWithoutDates(r) { // The timer has to fail in their last days.
+		return true
+	}
 	isLastResult := !m.dryRun || m.unattended && r.Outcome != Due
 	writesMetrics := j.cluster.opt.Metrics != "" && isLastResult && !j.skipsStatus
 	continuesRun := r.Origin.Undoes+r.Origin.Resumes != "" && !m.dryRun // It only verifies the hosts that it changes.
 	return (writesMetrics || continuesRun) && j.lacksKnownMaster(r)
+}
+
+// holdsRenewalWithoutDates reports whether a gate holds a playbook back that renews certificates, but has read none.
+func (j *Job) holdsRenewalWithoutDates(r *Result) bool {
+	if !r.hasClosedGate() && r.Outcome != Waiting || j.BasedOn() != "" {
+		return false
+	}
+	renews := func(step schema.Step) bool { return actions.RoleOf(step.Action.Value) == engine.RoleRenewsDue }
+	hasDates := func(h overview.HostCheck) bool { return h.Expiry != nil }
+	return slices.ContainsFunc(j.docs.Playbook.Steps(), renews) && !slices.ContainsFunc(overview.New(r.Report, time.Now()).Hosts, hasDates)
 }
 
 // lacksKnownMaster reports whether the status has the certificates of a master that a run has not read.

@@ -68,6 +68,9 @@ func (j *Job) withRefusals(errs error, docs *documents.Loaded, plan *engine.Plan
 			j.warnOfDocuments(m, refusal.Line())
 			continue
 		}
+		if slices.Contains([]string{advice.Restore, advice.Extend, advice.ExternalEtcd}, j.BasedOn()) {
+			refusal.Hint += "; if the cluster is broken, 'certbook repair' starts all the same"
+		}
 		all := multierror.Append(errs, refusal)
 		all.ErrorFormat = display.Errors
 		errs = all

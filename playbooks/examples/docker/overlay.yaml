@@ -15,6 +15,7 @@ steps:
 
 insert:
   - before: restart
+    optional: true    # Other playbooks, such as a rotation, may run without this question.
     steps:
       - id: ask
         action: confirm
