@@ -60,8 +60,8 @@ func (e endedStep) isOfUser() bool {
 
 func (e endedStep) isChangeOfUser() bool { return e.isOfUser() && e.result.Status == StatusChanged }
 
-// castsDoubtOn reports whether the step is the user's, and may have replaced certificates, on disk or in a process,
-// after a check on its host. outdatedAt is that of the host's timeline.
+// castsDoubtOn reports whether the step is the user's, and may have replaced certificates after a check on its host.
+// outdatedAt is that of the host's timeline.
 func (e endedStep) castsDoubtOn(check endedStep, outdatedAt int) bool {
 	if !e.isOfUser() || e.result.at < check.result.at {
 		return false
@@ -69,10 +69,9 @@ func (e endedStep) castsDoubtOn(check endedStep, outdatedAt int) bool {
 	if e.run.step.spec.Outdates {
 		return e.result.Status != StatusSkipped && check.result.at < outdatedAt
 	}
-	// After a command or a restart, only the expiry is checked again. What was restarted may not have come back yet.
-	mayRestart := e.run.step.isCommand() || e.run.step.spec.OnlyRestarts
-	hasActedHere := mayRestart && e.result.Effect == Changes && e.result.On == ""
-	return hasActedHere && e.result.Status == StatusChanged && check.run.step.Action == contract.ExpiryAction
+	// After a command, only the files are read again. It may have restarted something that has not come back yet.
+	isCommandHere := e.run.step.isCommand() && e.result.Effect == Changes && e.result.On == ""
+	return isCommandHere && e.result.Status == StatusChanged && check.run.step.Action == contract.ExpiryAction
 }
 
 // endedSteps returns the steps that have a result on a host.

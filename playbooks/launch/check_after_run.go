@@ -24,6 +24,31 @@ func (j *Job) checkAfterRun(ctx context.Context, r *Result, m mode, ctl Control)
 	if !j.needsCheck(r, m) {
 		return nil
 	}
+	return j.checkCluster(ctx, r, m, ctl)
+}
+
+// checkAfterSiteSteps checks the cluster if a timer's run has taken a step of the site, which may have restarted processes
+// on any host. It returns the report or nil.
+func (j *Job) checkAfterSiteSteps(ctx context.Context, r *Result, m mode, ctl Control) *engine.Report {
+	isOfSite := func(step *engine.StepReport) bool {
+		return step.Status == engine.StatusChanged && (step.FromOverlay || j.BasedOn() == "")
+	}
+	if !j.isUnattended(m) || !r.anyStep(isOfSite) || !r.hasDates() || r.Outcome == Interrupted {
+		return nil
+	}
+	if r.check != nil {
+		return r.check
+	}
+	return j.checkCluster(ctx, r, m, Control{Stop: ctl.Stop})
+}
+
+// hasDates reports whether the run has read the certificates of a host.
+func (r *Result) hasDates() bool {
+	return slices.ContainsFunc(overview.New(r.Report, time.Now()).Hosts, func(h overview.HostCheck) bool { return h.Expiry != nil })
+}
+
+// checkCluster checks the cluster after a run or a plan, and returns the report or nil.
+func (j *Job) checkCluster(ctx context.Context, r *Result, m mode, ctl Control) *engine.Report {
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	go func() { // The first Ctrl-C is enough, because a check changes nothing.
@@ -85,8 +110,7 @@ func (j *Job) holdsRenewalWithoutDates(r *Result) bool {
 		return false
 	}
 	renews := func(step schema.Step) bool { return actions.RoleOf(step.Action.Value) == engine.RoleRenewsDue }
-	hasDates := func(h overview.HostCheck) bool { return h.Expiry != nil }
-	return slices.ContainsFunc(j.docs.Playbook.Steps(), renews) && !slices.ContainsFunc(overview.New(r.Report, time.Now()).Hosts, hasDates)
+	return slices.ContainsFunc(j.docs.Playbook.Steps(), renews) && !r.hasDates()
 }
 
 // lacksKnownMaster reports whether the status has the certificates of a master that a run has not read.

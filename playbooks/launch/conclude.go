@@ -32,6 +32,7 @@ type conclusion struct {
 func (j *Job) concludeRun(ctx context.Context, r *Result, m mode, ctl Control) *conclusion {
 	rep := r.Report
 	r.check = j.checkAfterRun(ctx, r, m, ctl)
+	r.afterSiteSteps = j.checkAfterSiteSteps(ctx, r, m, ctl)
 	j.findLastDays(r, m, m.precheck)
 	end := &conclusion{check: r.check, lastDays: r.LastDays}
 	triesAgain := m.unattended && engine.IsLocked(rep.Err)

@@ -56,9 +56,10 @@ type Result struct {
 
 	Unfinished []string // lines about other runs that have left changes halfway, and what to do
 
-	warn        string         // of a check: the value of --warn
-	check       *engine.Report // the check that has followed the run, or nil
-	beyondLimit *engine.Report // of a check: that of the masters which --limit leaves out, or nil
+	warn           string         // of a check: the value of --warn
+	check          *engine.Report // the check that has followed the run, or nil
+	afterSiteSteps *engine.Report // the check that shows what the processes hold after the site's steps, or nil
+	beyondLimit    *engine.Report // of a check: that of the masters which --limit leaves out, or nil
 
 	checkpoint, signature []byte // the last ones of a signed log
 }

@@ -23,7 +23,7 @@ func (j *Job) findLastDays(r *Result, m mode, dryRun *engine.Report) {
 		known, _ := j.adviser().Recognize(r.Report, nil)
 		return known.Hosts
 	}
-	r.LastDays = overview.LastDays(time.Now(), lastKnown, r.Report, r.check, dryRun)
+	r.LastDays = overview.LastDays(time.Now(), lastKnown, r.afterSiteSteps, r.Report, r.check, dryRun)
 }
 
 // setUrgency marks the result of an unattended run that must not count as a success: a certificate will expire unless

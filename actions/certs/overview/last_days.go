@@ -17,7 +17,8 @@ import (
 // LastDays says which certificates in use are due and have less than [kube.LastDays] left, or returns "" if none has.
 // Each host is taken from the first of the reports that has read it. A report may be nil. lastKnown returns what
 // was last read on the hosts, and is only called if a worker or an etcd host could not be read now.
-func LastDays(now time.Time, lastKnown func() []HostCheck, reports ...*engine.Report) string {
+// afterRun is a later check, or nil. It only says which certificates the processes still hold.
+func LastDays(now time.Time, lastKnown func() []HostCheck, afterRun *engine.Report, reports ...*engine.Report) string {
 	var hosts, names, read []string
 	add := func(host string, certificates []string) {
 		if len(certificates) > 0 {
@@ -47,7 +48,7 @@ func LastDays(now time.Time, lastKnown func() []HostCheck, reports ...*engine.Re
 			}
 		}
 	}
-	ofProcesses := all.heldInLastDays(now)
+	ofProcesses := all.heldInLastDays(now, afterRun)
 	if len(hosts) == 0 {
 		return ofProcesses
 	}
@@ -74,14 +75,24 @@ func (h HostCheck) inLastDays(now time.Time) (names []string) {
 }
 
 // heldInLastDays says which processes still have a replaced certificate that is in its last days, or returns "" if none has.
-func (o Overview) heldInLastDays(now time.Time) string {
+func (o Overview) heldInLastDays(now time.Time, afterRun *engine.Report) string {
+	heldOn := map[string][]certs.Held{}
+	checks := o.Hosts
+	if afterRun != nil {
+		checks = slices.Concat(checks, New(afterRun, now).Hosts)
+	}
+	for _, h := range checks {
+		if h.Expiry != nil {
+			heldOn[h.Host] = h.Expiry.Held
+		}
+	}
 	var hosts, components []string
 	for _, h := range o.Hosts {
 		left := kube.LastDays
 		if h.FilesOnly {
 			left = h.overdueWithin()
 		}
-		for _, held := range h.Expiry.Held {
+		for _, held := range heldOn[h.Host] {
 			if held.End.Before(now.Add(left)) {
 				hosts, components = append(hosts, h.Host), append(components, held.Component)
 			}

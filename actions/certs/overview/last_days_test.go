@@ -63,18 +63,18 @@ func TestWhichCertificatesHaveLastDays(t *testing.T) {
 			c.row.NotAfter = inDays(9)
 		}
 		want := map[bool]string{true: "certificates in use on m1 have less than 10d left: " + c.row.Name}[c.fails]
-		require.Equal(t, want, LastDays(tonight, nil, readOnM1(masterWith(c.row))), name)
+		require.Equal(t, want, LastDays(tonight, nil, nil, readOnM1(masterWith(c.row))), name)
 	}
 }
 
 func TestKubeletOfAWorkerHasNoLastDays(t *testing.T) {
 	worker := masterWith(certs.Certificate{Name: "kubelet-client", State: "due", NotAfter: inDays(9), RenewedBy: kube.ByKubelet, External: true})
 	worker.CAs = ""
-	require.Empty(t, LastDays(tonight, nil, readOnM1(worker)))
+	require.Empty(t, LastDays(tonight, nil, nil, readOnM1(worker)))
 }
 
 func TestCertificateThatIsDueAgainAfterItsRenewalHasLastDays(t *testing.T) {
-	require.NotEmpty(t, LastDays(tonight, nil, readOnM1(apiServerIn(1, kube.Due), apiServerIn(2, kube.Due))))
+	require.NotEmpty(t, LastDays(tonight, nil, nil, readOnM1(apiServerIn(1, kube.Due), apiServerIn(2, kube.Due))))
 }
 
 func TestTimerOfAnotherMasterGetsANightToRenew(t *testing.T) {
@@ -85,10 +85,10 @@ func TestTimerOfAnotherMasterGetsANightToRenew(t *testing.T) {
 		m2 := trust.Master{Node: "m2", Served: []trust.Served{{Name: "apiserver", NotAfter: inDays(days)}}}
 		alone := readOnM1(own, certs.Proofs{Cluster: trust.View{Masters: []trust.Master{m2}}})
 		alone.Hosts["m1"].Unchecked = []string{"m2"}
-		require.Equal(t, fails, LastDays(tonight, nil, alone) != "", "without an inventory, with %d days", days)
+		require.Equal(t, fails, LastDays(tonight, nil, nil, alone) != "", "without an inventory, with %d days", days)
 
 		limited := &engine.Report{LeftOut: readOnM1(other)}
-		require.Equal(t, fails, LastDays(tonight, nil, limited) != "", "with --limit, with %d days", days)
+		require.Equal(t, fails, LastDays(tonight, nil, nil, limited) != "", "with --limit, with %d days", days)
 	}
 }
 
@@ -96,18 +96,18 @@ func TestLastDaysOfWhatIsOnlySeenAtAPort(t *testing.T) {
 	fresh := apiServerIn(365, kube.OK)
 	for days, fails := range map[int]bool{9: true, 11: false} {
 		stale := certs.Proofs{Uses: []node.Use{{Path: "/apiserver.crt", State: "stale", NotAfter: inDays(days)}}}
-		require.Equal(t, fails, LastDays(tonight, nil, readOnM1(fresh, stale)) != "", "the predecessor, with %d days", days)
+		require.Equal(t, fails, LastDays(tonight, nil, nil, readOnM1(fresh, stale)) != "", "the predecessor, with %d days", days)
 
 		member := certs.Proofs{}
 		member.Etcd.Certificates = []certs.Certificate{
 			{Name: "etcd-server", Address: "192.0.2.1:2379", State: "due", NotAfter: inDays(days), RenewedBy: kube.ByIssuer, UsedBy: []string{kube.Etcd}},
 		}
-		require.Equal(t, fails, LastDays(tonight, nil, readOnM1(fresh, member)) != "", "etcd, with %d days", days)
+		require.Equal(t, fails, LastDays(tonight, nil, nil, readOnM1(fresh, member)) != "", "etcd, with %d days", days)
 
 		other := trust.Master{Node: "m2", Served: []trust.Served{{Name: "apiserver", NotAfter: inDays(days)}}}
 		rep := readOnM1(fresh, certs.Proofs{Cluster: trust.View{Masters: []trust.Master{other}}})
 		rep.Hosts["m1"].Unchecked = []string{"m2"}
-		require.Equal(t, fails, LastDays(tonight, nil, rep) != "", "another master, with %d days", days)
+		require.Equal(t, fails, LastDays(tonight, nil, nil, rep) != "", "another master, with %d days", days)
 	}
 }
 
@@ -119,17 +119,17 @@ func TestLastDaysOfWhatAProcessStillHolds(t *testing.T) {
 	}
 	fresh := apiServerIn(365, kube.OK)
 	for days, want := range map[int]string{-1: ofProcess, 9: ofProcess, 11: ""} {
-		require.Equal(t, want, LastDays(tonight, nil, readOnM1(holding(fresh, days))), "%d days", days)
+		require.Equal(t, want, LastDays(tonight, nil, nil, readOnM1(holding(fresh, days))), "%d days", days)
 	}
-	require.Empty(t, LastDays(tonight, nil, readOnM1(holding(fresh, 9), fresh)), "a later step has restarted it")
+	require.Empty(t, LastDays(tonight, nil, nil, readOnM1(holding(fresh, 9), fresh)), "a later step has restarted it")
 	require.Equal(t, "certificates in use on m1 have less than 10d left: apiserver; "+ofProcess,
-		LastDays(tonight, nil, readOnM1(holding(apiServerIn(9, kube.Due), 9))))
+		LastDays(tonight, nil, nil, readOnM1(holding(apiServerIn(9, kube.Due), 9))))
 }
 
 func TestLastDaysComeFromTheFirstReportThatHasTheHost(t *testing.T) {
 	due := readOnM1(apiServerIn(9, kube.Due))
-	require.Empty(t, LastDays(tonight, nil, readOnM1(apiServerIn(365, kube.OK)), due))
-	require.NotEmpty(t, LastDays(tonight, nil, readOnM1(), nil, due))
+	require.Empty(t, LastDays(tonight, nil, nil, readOnM1(apiServerIn(365, kube.OK)), due))
+	require.NotEmpty(t, LastDays(tonight, nil, nil, readOnM1(), nil, due))
 }
 
 func TestHostThatCannotBeReadHasLastDaysByItsLastKnownDates(t *testing.T) {
@@ -137,7 +137,7 @@ func TestHostThatCannotBeReadHasLastDaysByItsLastKnownDates(t *testing.T) {
 	rep.Hosts["m1"].UncheckedEtcdHosts = map[string]string{"e1": "connection refused"}
 	lastDays := func(host string, from, to int) string {
 		peer := masterWith(certs.Certificate{Name: "etcd-peer", State: "ok", NotBefore: inDays(from), NotAfter: inDays(to)})
-		return LastDays(tonight, func() []HostCheck { return []HostCheck{{Host: host, Expiry: &peer}} }, rep)
+		return LastDays(tonight, func() []HostCheck { return []HostCheck{{Host: host, Expiry: &peer}} }, nil, rep)
 	}
 	require.Equal(t, "certificates in use on e1 have less than 10d left: etcd-peer", lastDays("e1", -356, 9))
 	require.Empty(t, lastDays("e1", -354, 11))

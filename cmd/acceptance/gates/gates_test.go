@@ -199,7 +199,7 @@ func TestFailedCleanupAfterNoIsAFailure(t *testing.T) {
 }
 
 func TestQuestionIsNoWorkForATimer(t *testing.T) {
-	s := siteWith(t, "name: a, steps: ["+question+", "+note+"]")
+	s := siteWith(t, "name: a, steps: [{id: ask, action: confirm, with: {message: 'Go on?', unattended: pass}}, "+note+"]")
 	s.run(runMine + " --unattended")
 	require.Equal(t, both, s.changed("note"))
 	code, said := s.run(runMine + " --unattended")

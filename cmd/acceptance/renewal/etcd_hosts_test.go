@@ -301,7 +301,7 @@ func TestGatesHoldWhileAMemberHasExpired(t *testing.T) {
 	s := newSplitSandbox(t, 300*nodetest.Day)
 	s.expire("m3", "etcd/server")
 	freeze := filepath.Join(s.Dir, "freeze.yaml")
-	nodetest.Put(t, freeze, "{version: 1, insert: [{before: backup_etcd, steps: [{id: freeze, action: postpone, with: {reason: frozen}}]}]}", 0o600)
+	nodetest.Put(t, freeze, "{version: 1, insert: [{before: backup_etcd, optional: true, steps: [{id: freeze, action: postpone, with: {reason: frozen}}]}]}", 0o600)
 	_, stdout, stderr := clitest.Certbook(t, "run", "external-etcd", "--yes", "-f", freeze, "-i", s.Inventory, "--run-dir", s.Runs)
 	require.Contains(t, stdout, "postponed on m3", stderr)
 	require.False(t, s.lasts("m3", "etcd/server.crt"))

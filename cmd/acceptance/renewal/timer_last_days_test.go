@@ -60,13 +60,23 @@ func TestTimerFailsInTheLastDaysOfWhatAProcessStillHolds(t *testing.T) {
 	require.Contains(t, s.Ends(3, timer...), "restart kube-scheduler on this host")
 }
 
-func TestProcessThatAHookHasRestartedHoldsNothing(t *testing.T) {
+func TestOnlyProcessesThatNoHookHasRestartedHoldOldCertificates(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewSandbox(t, 9*24*time.Hour, func(string) {})
 	overlay := filepath.Join(s.Dir, "site.yaml")
 	nodetest.Put(t, overlay, `{version: 1, name: site, vars: {restart: none, verify_served: false}, insert: [{at: after_host, steps: [
-  {id: own, action: restart-container, with: {components: [kube-apiserver, kube-controller-manager, kube-scheduler], force: true}}]}]}`, 0o644)
-	require.NotContains(t, s.Ends(3, "run", "--unattended", "-f", overlay), "must be restarted") // The kubelet is left as it was.
+  {id: other, action: run-command, when: host.name == "m1", with: {argv: ['true']}},
+  {id: own, when: host.name != "m1", action: restart-container, with: {components: [kube-apiserver, kube-controller-manager, kube-scheduler], force: true}}]}]}`, 0o644)
+	require.Contains(t, s.Ends(4, "run", "--unattended", "-f", overlay), "processes on m1 still use old certificates")
+}
+
+func TestHeldPlaybookWithoutACheckFailsInTheLastDays(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 9*24*time.Hour, func(string) {})
+	playbook, overlay := filepath.Join(s.Dir, "mine.yaml"), filepath.Join(s.Dir, "site.yaml")
+	nodetest.Put(t, playbook, "{version: 1, name: mine, plays: [{name: p, hosts: masters, steps: [{id: renew, action: renew-certs}]}]}", 0o644)
+	nodetest.Put(t, overlay, "{version: 1, insert: [{at: before_run, steps: [{id: hold, action: postpone, with: {reason: closed}}]}]}", 0o644)
+	require.Contains(t, s.Ends(4, "run", playbook, "--unattended", "-f", overlay), "have less than 10d left")
 }
 
 // A closed gate of the masters also keeps a run from reading the hosts that come after them.

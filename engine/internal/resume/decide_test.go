@@ -289,10 +289,10 @@ func TestPlays(t *testing.T) {
 		batch []resume.HostPlay
 		want  resume.PlayDecision
 	}{
-		"done":                   {[]resume.HostPlay{done}, resume.PlayDecision{HasChanges: true, StepsEnded: true, Omit: true}},
-		"done, with findings":    {[]resume.HostPlay{withFindings}, resume.PlayDecision{HasChanges: true, StepsEnded: true}},
-		"cut off before finally": {[]resume.HostPlay{open}, resume.PlayDecision{HasChanges: true, Revertible: true, OwesFinally: true}},
-		"its batch is half done": {[]resume.HostPlay{done, other}, resume.PlayDecision{HasChanges: true, Revertible: true}},
+		"done":                   {[]resume.HostPlay{done}, resume.PlayDecision{HasChanges: true, HasActed: true, StepsEnded: true, Omit: true}},
+		"done, with findings":    {[]resume.HostPlay{withFindings}, resume.PlayDecision{HasChanges: true, HasActed: true, StepsEnded: true}},
+		"cut off before finally": {[]resume.HostPlay{open}, resume.PlayDecision{HasChanges: true, HasActed: true, Revertible: true, OwesFinally: true}},
+		"its batch is half done": {[]resume.HostPlay{done, other}, resume.PlayDecision{HasChanges: true, HasActed: true, Revertible: true}},
 	} {
 		play := resume.Play{Name: "p", RollsBackBatch: true, Batches: [][]resume.HostPlay{c.batch}}
 		decisions := resume.Decide(resume.Operation{Plays: []resume.Play{play}})
