@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"strings"
 
 	"certbook/schema"
 	"certbook/schema/display"
@@ -129,8 +130,8 @@ func (p *Plan) markSurveys() {
 	}
 }
 
-// checkCleanupsBehindGates refuses a gate that stands between a command and a later play, which may be the cleanup of
-// that command. In a run that must start, such a gate only guards its own play.
+// checkCleanupsBehindGates refuses a gate that stands between a step such as a command and a later play, which may be
+// its cleanup. In a run that must start, such a gate only guards its own play.
 func (b *builder) checkCleanupsBehindGates() {
 	for i, play := range b.plan.Plays {
 		for j := range play.Steps {
@@ -141,7 +142,7 @@ func (b *builder) checkCleanupsBehindGates() {
 			}
 			earlier := b.plan.actionsBefore(i, j)
 			gate.followsWork = slices.ContainsFunc(earlier, func(step stepInPlay) bool { return !step.isLookup })
-			command, cleanup := b.plan.commandWithCleanup(earlier, i)
+			command, cleanup := b.plan.stepWithCleanup(earlier, i)
 			if cleanup == "" || play.hasOnlyGates() {
 				continue
 			}
@@ -149,8 +150,9 @@ func (b *builder) checkCleanupsBehindGates() {
 				Pos: gate.pos,
 				Message: display.Message("the gate %s would also hold back the play %q, which may be the cleanup of the step %s",
 					gate.ID, cleanup, command),
-				Hint: display.Message("move the gate to a play of its own, as in {name: gates, hosts: [%s], steps: [...]}; "+
-					"put that play before the step %s if it needs a cleanup, and give it read_only: true if it only asks", play.Group, command),
+				Hint: display.Message("move the gate and its lookups to a play of their own, as in {name: gates, hosts: [%s], steps: [...]}, "+
+					"or in an overlay to at: before_run; they must come before the step %s if that needs a cleanup; "+
+					"if it only asks, give it read_only: true", play.Group, command),
 			})
 			if gate.guarding == laterWork {
 				gate.setGuards(restOfPlay)
@@ -174,18 +176,20 @@ func (p *Plan) actionsBefore(playIndex, gateIndex int) (found []stepInPlay) {
 	return found
 }
 
-// commandWithCleanup returns the ID of one of some commands, and the name of a play after that of a gate which may be its
+// stepWithCleanup returns the ID of one of some steps, and the name of a play after that of a gate which may be its
 // cleanup on a host of the gate. Both are "" if there is none. The steps in finally do not count, because they still run.
-func (p *Plan) commandWithCleanup(earlier []stepInPlay, playOfGate int) (command, cleanup string) {
+func (p *Plan) stepWithCleanup(earlier []stepInPlay, playOfGate int) (id, cleanup string) {
 	own := &p.Plays[playOfGate]
 	for _, step := range earlier {
-		if !step.isCommand() {
-			continue
-		}
-		// A command that only the gate reads may still be a drain. That is harmless, and so is its cleanup.
 		seemsToBeLookup := step.isLookup && (step.play == own || step.play.hasOnlyGates())
 		mayCleanUp := func(later PlannedStep) bool {
-			return later.isUsersAction() && (!seemsToBeLookup || !later.changesSomeHost())
+			switch {
+			case !later.isUsersAction():
+				return false
+			case seemsToBeLookup: // It may still be a drain. That is harmless, and so is its cleanup.
+				return !later.changesSomeHost()
+			}
+			return step.isCommand() || later.namesTargetOf(step.PlannedStep)
 		}
 		for _, later := range p.Plays[playOfGate+1:] {
 			if slices.ContainsFunc(later.Steps, mayCleanUp) && shareHost(*step.play, *own, later) {
@@ -194,6 +198,21 @@ func (p *Plan) commandWithCleanup(earlier []stepInPlay, playOfGate int) (command
 		}
 	}
 	return "", ""
+}
+
+// namesTargetOf reports whether the arguments of the step have the file that another one writes, such as a flag that
+// takes a node out of a load balancer.
+func (s *PlannedStep) namesTargetOf(writer *PlannedStep) bool {
+	dest := writer.written.With["dest"]
+	if dest.Node == nil || dest.Node.Value == "" || writer.spec.CheckFiles == nil {
+		return false
+	}
+	for name, value := range s.written.With {
+		if (name == "dest" || s.isCommand()) && strings.Contains(value.String(), dest.Node.Value) {
+			return true
+		}
+	}
+	return false
 }
 
 // shareHost reports whether some host is in each of the plays.

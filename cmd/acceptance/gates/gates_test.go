@@ -62,6 +62,19 @@ func TestGateAmongStepsAlsoHoldsTheLaterPlays(t *testing.T) {
 	require.Equal(t, both, s.changed("own"))
 }
 
+func TestGateBetweenAFlagAndItsRemovalIsRefused(t *testing.T) {
+	const flag = `{id: drain, action: write-file, with: {dest: /state, text: drain}}`
+	s := siteWith(t, "name: a, steps: ["+flag+"]", "name: b, steps: ["+notOnM2+", "+note+"]", "name: c, steps: ["+later+"]")
+	code, _ := s.run("lint ./mine.yaml -i canary.yaml")
+	require.Zero(t, code, "the last play writes another file")
+
+	s.write("ready.yaml", "{version: 1, steps: [{id: later, with: {dest: /state}}]}")
+	code, said := s.run(runMine + " -f ready.yaml --yes")
+	require.Equal(t, 2, code)
+	require.Contains(t, said, "which may be the cleanup of the step drain")
+	require.Empty(t, s.changed("state"))
+}
+
 func TestFreezeOfTheInventoryHoldsAPlaybookWithoutHookPoints(t *testing.T) {
 	s := siteWith(t, "name: a, steps: ["+note+"]")
 	s.write("site.yaml", `{version: 1, vars: {file: open}, insert: [{at: before_run, steps: [
