@@ -104,7 +104,8 @@ func (b *builder) checkSerial() {
 func (b *builder) restartsSeveral(play PlannedPlay, steps []PlannedStep) *PlannedStep {
 	steps = slices.DeleteFunc(steps, func(step PlannedStep) bool {
 		isOnOneMachine := step.Once || step.On != ""
-		return step.Off != "" || isOnOneMachine || !slices.ContainsFunc(step.bounds(), (*boundStep).restartsControlPlane)
+		restarts := func(bound *boundStep) bool { return bound.restartsControlPlane() || bound.restartsDocker() }
+		return step.Off != "" || isOnOneMachine || !slices.ContainsFunc(step.bounds(), restarts)
 	})
 	hasFoundOne := false
 	for _, name := range play.Hosts() {
@@ -119,21 +120,34 @@ func (b *builder) restartsSeveral(play PlannedPlay, steps []PlannedStep) *Planne
 
 // restartsControlPlaneOn reports whether a step can restart a component on a host.
 func (b *builder) restartsControlPlaneOn(step *PlannedStep, host PlannedHost) bool {
-	isOnlyWorker := slices.Contains(host.Groups, "workers") && !slices.Contains(host.Groups, "masters") && !slices.Contains(host.Groups, "etcd")
+	hasControlPlane := slices.Contains(host.Groups, "masters") || slices.Contains(host.Groups, "etcd")
+	isOnlyWorker := slices.Contains(host.Groups, "workers") && !hasControlPlane
+	reload := step.written.With["reload"].Node // A reload of docker leaves the containers alone.
+	dockerCounts := hasControlPlane && (reload == nil || reload.Value == "false")
 	return !isOnlyWorker && slices.ContainsFunc(step.itemsFor(host.Name), func(item *PlannedStep) bool {
 		bound := item.bound(host.Name)
-		if item.Off != "" || bound == nil || !bound.restartsControlPlane() {
+		if item.Off != "" || bound == nil {
 			return false
 		}
 		host.item = bound.item
-		return !b.isRuledOut(step.written.When, host)
+		restarts := bound.restartsControlPlane() || dockerCounts && bound.restartsDocker()
+		return restarts && !b.isRuledOut(step.written.When, host)
 	})
 }
 
 // restartsControlPlane reports whether the action or its command can restart a component.
 func (s *boundStep) restartsControlPlane() bool {
 	isUnknown := slices.Equal(s.mayRestart, []string{"other static pods"}) // Only the run knows the components.
-	return isUnknown || slices.ContainsFunc(slices.Concat(s.mayRestart, s.commands["argv"].RestartedUnits()), doubts.IsControlPlane)
+	return isUnknown || slices.ContainsFunc(s.restarted(), doubts.IsControlPlane)
+}
+
+// restartsDocker reports whether the action or its command can restart docker, which restarts all its containers.
+func (s *boundStep) restartsDocker() bool {
+	return slices.ContainsFunc(s.restarted(), func(name string) bool { return strings.TrimSuffix(name, ".service") == "docker" })
+}
+
+func (s *boundStep) restarted() []string {
+	return slices.Concat(s.mayRestart, s.commands["argv"].RestartedUnits())
 }
 
 // isRuledOut reports whether a part of a condition is false on a host in every run, and so the whole.

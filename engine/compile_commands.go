@@ -25,7 +25,7 @@ func recordCommands(step *PlannedStep, args map[string]schema.Value, bound *boun
 		if bound.commands == nil {
 			bound.commands = map[string]doubts.Command{}
 		}
-		bound.commands[field.Name] = command.WithoutLiterals(wordsOf(step.args[field.Name]))
+		bound.commands[field.Name] = command
 	}
 }
 

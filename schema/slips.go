@@ -35,6 +35,7 @@ var (
 	keyWithoutSpace  = lazy.Regexp(`^([\w.-]+)[:=](\S.*)$`)                     // mode:0644
 	lineWithoutSpace = lazy.Regexp(`^(-[^-\s\d]|[a-z_]+:[^\s/]|[a-z_]+:/[^/])`) // -haproxy, or mode:0644, but no URL
 	tightComment     = lazy.Regexp(`^( #[^\s#]| +#\d)`)                         // the end of "ticket #42", but no usual comment
+	loneNumber       = lazy.Regexp(`^ #\d+\s*$`)                                // the end of "m1 #42"
 	remark           = lazy.Regexp(`^ +#\D\S*\s+\S`)                            // several words, as in "haproxy #our proxy"
 )
 
@@ -199,10 +200,11 @@ func (f *slipFinder) checkComment(v Value) {
 }
 
 // recordCut records that a value has lost its end. One word has not if it has a remark after it, or if it is a path or
-// a duration, as in "60d #default".
+// a duration, as in "60d #default". A number alone is no remark.
 func (f *slipFinder) recordCut(v Value, after string, slip Diagnostic) {
 	isProse := strings.Contains(v.Node.Value, " ")
-	if isProse || !remark().MatchString(after) && !strings.ContainsAny(v.Node.Value, "/0123456789") {
+	hasLostNumber := loneNumber().MatchString(after) && !strings.Contains(v.Node.Value, "/")
+	if isProse || hasLostNumber || !remark().MatchString(after) && !strings.ContainsAny(v.Node.Value, "/0123456789") {
 		f.cutTexts[[2]int{v.Node.Line, v.Node.Column}] = slip
 	}
 }

@@ -23,6 +23,11 @@ var (
 	// goAction matches what only a Go template has between its braces: a field, a variable, or the end of a block.
 	goAction = lazy.Regexp(`(^|[\s(])[.$]|^end$`)
 
+	// jinjaCode matches a first operand with a call, an operator or an if after it. Go templates have none of these.
+	jinjaCode = lazy.Regexp(`^\(*(\w[\w.]*|"[^"]*"|'[^']*')(?:\(|\s*(?:[+*~]|[=!]=)|\s+(?:[-/%<>]|//|[<>]=|if)\s)`)
+
+	jinjaStatement = lazy.Regexp(`\{%[-+]?\s*(?:(?:end)?(?:if|for|set|raw|macro|block)|elif|else|include)\b[^{}]*%\}`)
+
 	inQuotes = lazy.Regexp(`"[^"]*"`)
 )
 
@@ -60,6 +65,22 @@ func FindBraces(text string) (found []Braces, hasGoTemplate bool) {
 		}
 	}
 	return found, hasGoTemplate
+}
+
+// FindJinja returns the statements and computations of Ansible's templates in a text, for which FindBraces knows no
+// expression of ours.
+func FindJinja(text string) []string {
+	found := jinjaStatement().FindAllString(text, -1)
+	for _, match := range braces().FindAllStringSubmatch(text, -1) {
+		code := jinjaCode().FindStringSubmatch(match[1])
+		if code == nil || slices.Contains([]string{"if", "else", "range", "with"}, code[1]) { // These begin an action of Go.
+			continue
+		}
+		if known, _ := FindBraces(match[0]); len(known) == 0 {
+			found = append(found, match[0])
+		}
+	}
+	return found
 }
 
 // ourSpelling returns our expression for what stands between {{ and }}, or "" if it may be a Go template.

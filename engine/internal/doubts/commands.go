@@ -1,7 +1,6 @@
 package doubts
 
 import (
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -24,9 +23,14 @@ var (
 	laterValue = lazy.Regexp(`\$\{[^}]*\}`)
 
 	// withWildcard matches a path with a wildcard, but no flag, and no IPv6 address in the name of a directory.
-	withWildcard = lazy.Regexp(`^(?:[^-].*)?(?:[*?]|\[[^:]+\])`)
+	// It captures the wildcard.
+	withWildcard = lazy.Regexp(`^(?:[^-].*)?([*?]|\[[^:]+\])`)
 
-	literalWord = lazy.Regexp(`^\$\{ *(?:"(?:\\.|[^"\\])*"|'[^']*') *\}$`)
+	// addsToArchive matches the arguments of tar if they name files. When it lists or extracts, they are patterns.
+	addsToArchive = lazy.Regexp(`(?:^| )--(?:create|append|update)\b|(?:^-?| -)[zjJavpPh]*[cru][A-Za-z]*(?: |$)`)
+
+	// beforePattern matches a program with an option whose value need not be a path.
+	beforePattern = lazy.Regexp(`^(?:ls (?:-I|--ignore|--hide)|tar (?:-[IVs]|--[\w-]+))$`)
 
 	needsNoCluster = lazy.Regexp(`^(?:completion|dependency|kustomize|lint|package|plugin|pull|repo|search|show|template)\b|--client\b(?:$|[^-])`)
 
@@ -40,53 +44,39 @@ type Command struct {
 	Stdin     string
 }
 
-// WithoutLiterals returns the command without the words that are written as in ${"*"}. That says that they are meant.
-func (c Command) WithoutLiterals(written []string) Command {
-	if len(written) != len(c.Argv) { // The whole command is one expression.
-		return c
-	}
-	c.Argv = slices.Clone(c.Argv)
-	for i, word := range written {
-		if literalWord().MatchString(word) {
-			c.Argv[i] = "value"
-		}
-	}
-	return c
-}
-
-// asLiteral says how to mark a word of a command as meant. The outer quotes are for YAML.
-func asLiteral(word string) string {
-	return "if you mean it, write '" + strings.ReplaceAll(fmt.Sprintf("${%q}", word), "'", "''") + "'"
-}
-
 // Commands checks the commands of a step on one host, by their arguments.
 func (c Checker) Commands(step schema.Step, commands map[string]Command) {
-	c.use = use{isStrict: isStrict(step)}
+	c.step, c.use = step, use{isStrict: isStrict(step)}
 	for name, command := range commands {
-		if program, pattern := command.wildcard(); program != "" && c.mayQuote(step.With[name]) {
-			c.reportAs(true, step.With[name].Pos(), display.Message("no shell expands the wildcard here, so %s takes it as a part of the name; "+
-				"write [sh, -c, \"%[1]s ...\"]", program), asLiteral(pattern))
+		program, arguments := programOf(command.Argv)
+		for _, word := range pathsAmong(program, arguments) {
+			match := withWildcard().FindStringSubmatch(laterValue().ReplaceAllString(word, "value"))
+			if match == nil || !c.mayQuote(step.With[name]) {
+				continue
+			}
+			if hint := c.howToMark(step.With[name], word, match[1][:1]); hint != "" {
+				c.reportAs(true, step.With[name].Pos(), display.Message("no shell expands the wildcard here, so %s takes it as a part of the name; "+
+					"write [sh, -c, \"%[1]s ...\"]", program), hint)
+			}
 		}
 	}
 }
 
 // takesPaths are the programs that work on files, and expand no wildcard. Others, such as find, rsync or ssh, may.
-var takesPaths = strings.Fields("rm rmdir unlink shred cp mv ln install touch truncate chmod chown chgrp cat ls")
+var takesPaths = strings.Fields("rm rmdir unlink shred cp mv ln install touch truncate chmod chown chgrp cat ls gzip gunzip bzip2 xz")
 
-// wildcard returns the name of a program that gets a path with a wildcard which nothing expands, and that path.
-// Otherwise both are "".
-func (c Command) wildcard() (program, pattern string) {
-	program, arguments := programOf(c.Argv)
-	if !slices.Contains(takesPaths, program) {
-		return "", ""
+// pathsAmong returns the arguments of a program in which it expands no wildcard.
+func pathsAmong(program string, arguments []string) (paths []string) {
+	isArchiving := program == "tar" && addsToArchive().MatchString(strings.Join(arguments, " "))
+	if !isArchiving && !slices.Contains(takesPaths, program) {
+		return nil
 	}
 	for i, argument := range arguments {
-		isPatternOfLs := program == "ls" && i > 0 && slices.Contains([]string{"-I", "--ignore", "--hide"}, arguments[i-1])
-		if !isPatternOfLs && withWildcard().MatchString(laterValue().ReplaceAllString(argument, "value")) {
-			return program, argument
+		if i == 0 || !beforePattern().MatchString(program+" "+arguments[i-1]) {
+			paths = append(paths, argument)
 		}
 	}
-	return "", ""
+	return paths
 }
 
 // UsesDefaultKubeconfig reports whether the command, or one in its script, runs kubectl or helm without choosing
@@ -111,7 +101,7 @@ func lacksKubeconfig(words []string) bool {
 // parts returns the words of the command. For a shell, it returns those of each command in its script.
 func (c Command) parts() (commands [][]string) {
 	program, arguments := programOf(c.Argv)
-	if !slices.Contains([]string{"sh", "bash", "dash", "zsh"}, program) {
+	if !slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh"}, program) {
 		return [][]string{c.Argv}
 	}
 	script := strings.Join(arguments, "\n") + "\n" + c.Stdin

@@ -19,8 +19,15 @@ var (
 	numberAsText  = lazy.Regexp(`^(?:[1-9]\d*(?:\.\d+)*|v\d+(?:\.\d+)*|v?\d+\.\d+\.\d+(?:[-+][\w.+-]+)?)$`)
 	placeholder   = lazy.Regexp(`^(?:\$\{|\{\{) *([a-z][\w.]*) *\}\}?$`)
 
-	// withoutNewline matches the commands that are known to print no newline at their end.
-	withoutNewline = lazy.Regexp(`printf|jsonpath|template|%\{|echo\W+-n|tr\W+-d|head\W+-c|jq\W+-\w*j|base64\W+-+d|curl|wget|--raw`)
+	// dropsNewline matches the commands that are known to print no newline at their end.
+	dropsNewline = lazy.Regexp(`\bprintf(?:[^\w/.-]|$)|\becho\W+-n|\btr\W+-\w*d|\bhead\W+-c|\bjq\b.*\W-(?:\w*j|-join)|\bORS\b`)
+
+	// printsAsItIs matches the commands that add no newline to what they fetch or format.
+	printsAsItIs = lazy.Regexp(`\b(?:curl|wget)(?:[^\w/.-]|$)|(?:-o|--output)\W*(?:jsonpath|template)|\bjsonpath=|(?:\bgo-|--)template|` +
+		`%\{|\bbase64\W+-+d|--raw(?:[^-]|$)`)
+
+	// endsWithFilter matches a script that ends with a pipe into a program which prints whole lines.
+	endsWithFilter = lazy.Regexp(`[^|]\|\s*(?:jq|yq|grep|awk|cut|sort|wc) (?:'[^']*'|"[^"]*"|[^|;&>)'"\x60\n])*\s*$`)
 
 	weekdayOrder = lazy.Regexp(`[<>]=?\s*["'](Mon|Tue|Wed|Thu|Fri|Sat|Sun)([a-z]*day)?[ "']`)
 )
@@ -176,22 +183,27 @@ func (c comparisons) untrimmed(operand ast.Node, texts []string) {
 	switch {
 	case command.With["argv"].Node == nil: // Nothing is known about the output of a plugin.
 		c.report(c.at, doubt)
-	case !withoutNewline().MatchString(c.commandLine(command)):
+	case c.printsNewline(command):
 		c.neverEqual(doubt, operand)
 	}
 }
 
-// commandLine returns the command of a step and its input, together with the variables that they read.
-func (c Checker) commandLine(step schema.Step) (line string) {
+// printsNewline reports whether the output of a step's command ends with a newline, as that of most programs does.
+func (c Checker) printsNewline(step schema.Step) bool {
+	var values []schema.Value
 	for _, value := range []schema.Value{step.With["argv"], step.With["stdin"]} {
 		if value.Node != nil {
-			line += value.String()
+			values = slices.Concat(values, []schema.Value{value}, c.sourcesOf(value.String()))
 		}
 	}
-	for _, value := range c.sourcesOf(line) {
-		line += value.String()
+	line, isFiltered := "", false
+	for _, value := range values {
+		for word := range scalars(value) {
+			line += word.Node.Value + " "
+			isFiltered = isFiltered || endsWithFilter().MatchString(word.Node.Value)
+		}
 	}
-	return line
+	return !dropsNewline().MatchString(line) && (isFiltered || !printsAsItIs().MatchString(line))
 }
 
 // stepCalled returns the step that has an ID in the document of a position. An include may have renamed it.

@@ -89,11 +89,7 @@ func (c comparisons) capitalBooleans(comparison *ast.BinaryNode) {
 	if !isPart {
 		return
 	}
-	values := c.sourcesOf(c.code)
-	if each := c.step.Each; each != nil && c.mayQuote(each.Value) && strings.Contains(c.code, "item") {
-		values = slices.Concat(values, []schema.Value{each.Value}, c.sourcesOf(each.String()))
-	}
-	for _, value := range values {
+	for _, value := range c.readBy(c.code) {
 		for _, part := range partsAt(value, key) {
 			text, isText := part.Plain().(string)
 			word := strings.ToLower(text)

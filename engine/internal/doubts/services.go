@@ -12,13 +12,18 @@ import (
 // This file looks at the commands that restart services.
 
 var (
-	// loadsUnit matches a command, or one in a script, that reloads or restarts a unit. Its groups are the unit of service,
-	// the verb, and the rest. It leaves out other machines and the units of users, which restart-service does not reach.
-	loadsUnit = lazy.Regexp(`(?m)(?:^|[;&|(]|sh -\w*c |\b(?:then|else|do|exec) )\s*(?:sudo )?(?:\S*/)?` +
-		`(?:systemctl(?: -q| --quiet| --no-\S+)*|service (\S+)) (?:try-|force-)?(reload|restart)\b([^;&|)\n]*)`)
+	// loadsUnit matches a command that reloads or restarts a unit. Its groups are the unit of service, the verb, and the
+	// rest. It leaves out other machines and the units of users, which restart-service does not reach.
+	loadsUnit = lazy.Regexp(`^(?:systemctl(?: -q| --quiet| --now| --no-\S+)*|service (\S+)) (?:try-|force-)?(reload|restart)\b(.*)`)
 
-	// changesNoFile matches the programs that an undo may run beside its restart, without bringing back an old file.
-	changesNoFile = lazy.Regexp(`^(?:systemctl|service|sleep|true|set|echo|logger|nginx|haproxy)?$`)
+	// loadsOther matches a command that does so without a unit, and captures the verb.
+	loadsOther = lazy.Regexp(`^(?:(?:docker|podman|nerdctl)(?: container| compose)?|nginx(?: .*)? -s) (reload|restart)\b`)
+
+	// undoesNothing matches the commands that an undo may run beside its restart, without taking anything back.
+	undoesNothing = lazy.Regexp(`^(?:|sleep|true|set|echo|logger|nginx|haproxy|` +
+		`(?:systemctl(?: -\S+)*|service \S+) (?:daemon-reload|reset-failed|is-\w+|status|show))(?: |$)`)
+
+	withoutQuotes = strings.NewReplacer(`"`, "", "'", "", ")", "")
 )
 
 // controlPlane has the components of the control plane.
@@ -32,23 +37,50 @@ func IsControlPlane(name string) bool {
 
 // RestartedUnits returns the units that the command restarts.
 func (c Command) RestartedUnits() (units []string) {
-	for _, match := range loadsUnit().FindAllStringSubmatch(c.line(), -1) {
-		if match[2] == "restart" {
+	for _, line := range c.lines() {
+		if match := loadsUnit().FindStringSubmatch(line); match != nil && match[2] == "restart" {
 			units = append(units, strings.Fields(match[1]+" "+match[3])...)
 		}
 	}
 	return units
 }
 
-func (c Command) line() string { return strings.Join(c.Argv, " ") }
-
-// onlyLoadsUnit reports whether the command reloads or restarts a unit, and restores no file before that.
-func (c Command) onlyLoadsUnit() bool {
-	mayRestore := func(words []string) bool {
-		program, _ := programOf(words)
-		return !changesNoFile().MatchString(program)
+// lines returns the command, or each one in its script, as the name of the program and its arguments without quotes.
+func (c Command) lines() (lines []string) {
+	for _, words := range c.parts() {
+		program, arguments := programOf(words)
+		lines = append(lines, withoutQuotes.Replace(program+" "+strings.Join(arguments, " ")))
 	}
-	return loadsUnit().MatchString(c.line()) && !strings.Contains(c.line(), ">") && !slices.ContainsFunc(c.parts(), mayRestore)
+	return lines
+}
+
+// firstLoad returns the verb of the first line that reloads or restarts something, or "", and whether that is a unit.
+func firstLoad(lines ...string) (verb string, isUnit bool) {
+	for _, line := range lines {
+		if match := loadsUnit().FindStringSubmatch(line); match != nil {
+			return match[2], true
+		}
+		if match := loadsOther().FindStringSubmatch(line); match != nil {
+			return match[1], false
+		}
+	}
+	return "", false
+}
+
+// onlyLoads returns the verb with which the command reloads or restarts something, and the word that has it.
+// Both are "" if the command does not, or if it may also take something back, such as a file or a setting.
+func (c Command) onlyLoads() (verb, word string) {
+	for _, line := range c.lines() {
+		if load, _ := firstLoad(line); load == "" && !undoesNothing().MatchString(line) {
+			return "", ""
+		}
+	}
+	verb, _ = firstLoad(c.lines()...)
+	i := slices.IndexFunc(c.Argv, func(word string) bool { return strings.Contains(word, verb) })
+	if verb == "" || i < 0 || strings.Contains(strings.Join(c.Argv, " "), ">") {
+		return "", ""
+	}
+	return verb, c.Argv[i]
 }
 
 // Restart checks a command that restarts a service. A rollback restores files last, and so even after the undo of a
@@ -56,21 +88,31 @@ func (c Command) onlyLoadsUnit() bool {
 // restart gets a warning if it follows a step that writes files.
 func (c Checker) Restart(step schema.Step, commands map[string]Command, isAfterWrite bool) {
 	argv := step.With["argv"]
-	match := loadsUnit().FindStringSubmatch(commands["argv"].line())
-	if match == nil || step.Action.Value != "run-command" || step.On != nil || !c.mayQuote(argv) {
+	if step.Action.Value != "run-command" || step.On != nil || !c.mayQuote(argv) {
 		return
 	}
-	doubt := display.Message("after a rollback, this service would keep the new files loaded; use the action restart-service")
-	if match[2] == "reload" {
+	var doubt string
+	verb, isUnit := firstLoad(commands["argv"].lines()...)
+	switch {
+	case verb == "":
+		return
+	case !isUnit:
+		doubt = display.Message("after a rollback, this service would keep the new files loaded; " +
+			"replace undo by harmless: true, and repeat the command in finally, which runs after a rollback")
+	case verb == "reload":
 		doubt = display.Message("after a rollback, this service would keep the new files loaded; " +
 			"use the action restart-service with reload: true")
+	default:
+		doubt = display.Message("after a rollback, this service would keep the new files loaded; use the action restart-service")
 	}
-	if undo := commands["undo"]; undo.onlyLoadsUnit() {
-		hasVerb := func(word string) bool { return strings.Contains(word, "restart") || strings.Contains(word, "reload") }
-		verb := undo.Argv[slices.IndexFunc(undo.Argv, hasVerb)]
-		c.use = use{isStrict: isStrict(step)}
-		c.reportAs(true, argv.Pos(), doubt, "undo runs before the old files are back; "+asLiteral(verb)+" in undo")
-	} else if isAfterWrite {
+	c.step, c.use = step, use{isStrict: isStrict(step)}
+	hint := ""
+	if verb, word := commands["undo"].onlyLoads(); verb != "" {
+		hint = c.howToMark(step.With["undo"], word, verb)
+	}
+	if hint != "" {
+		c.reportAs(true, argv.Pos(), doubt, "undo runs before the old files are back; "+hint)
+	} else if isAfterWrite && isUnit {
 		c.report(argv.Pos(), doubt)
 	}
 }

@@ -1,7 +1,6 @@
 package doubts
 
 import (
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -23,16 +22,22 @@ var (
 	// scriptVariable matches where a shell or jq declares a variable, and captures its name.
 	scriptVariable = lazy.Regexp(`\b(?:for|read(?: -\w+)*|as|arg|argjson) \$?(\w+)`)
 
+	// beforeAssignment matches a word that may come before an assignment in a command of a shell.
+	beforeAssignment = lazy.Regexp(`^(?:\w+=.*|-\w+|export|local|readonly|declare|env|if|then|else|while|do|\{)$`)
+
 	onlyDigits = lazy.Regexp(`^\d+$`)
 )
 
-// keepAsText says how to keep a text that looks like an expression.
-func keepAsText(text string) string { return fmt.Sprintf("to keep it as it is, write ${%q}", text) }
+// keepAsText says how to keep a part of a scalar that looks like an expression. A real one within it must stay outside.
+func keepAsText(scalar schema.Value, part string) string {
+	part, _, _ = strings.Cut(part, "\x00")
+	return "to keep it as it is, write " + markIn(scalar, part)
+}
 
 // braces reports Ansible's braces. In a file they are a slip. Elsewhere, or beside a Go template, they may be meant for
 // another program, unless they use a name that Ansible or this playbook has.
-func (c Checker) braces(text string, at schema.Pos) {
-	if !strings.Contains(text, "{{") {
+func (c Checker) braces(text string, scalar schema.Value) {
+	if !strings.Contains(text, "{{") && !strings.Contains(text, "{%") {
 		return
 	}
 	found, hasGoTemplate := language.FindBraces(text)
@@ -43,7 +48,14 @@ func (c Checker) braces(text string, at schema.Pos) {
 		if braces.Ours == "" {
 			doubt = display.Message("lookup is not replaced, and stays in the text; %s", language.EnvironmentHint)
 		}
-		c.reportAs(isSlip, at, doubt, keepAsText(braces.Written))
+		c.reportAs(isSlip, scalar.Pos(), doubt, keepAsText(scalar, braces.Written))
+	}
+	if !c.use.isFile {
+		return
+	}
+	for _, code := range language.FindJinja(text) {
+		doubt := display.Message("%s is not replaced, and stays in the text; write an expression, such as ${vars.tls ? 443 : 80}", code)
+		c.reportAs(true, scalar.Pos(), doubt, keepAsText(scalar, code))
 	}
 }
 
@@ -56,9 +68,9 @@ func (c Checker) runsAnsible() bool {
 
 // lostBrace reports an expression that lacks a part of its ${ }. If it lacks all, it may also be the name of a field
 // for another program.
-func (c Checker) lostBrace(text string, at schema.Pos) {
+func (c Checker) lostBrace(text string, scalar schema.Value) {
 	if c.isExpression(text) {
-		c.reportText(c.use.isFile, text, text, text, at)
+		c.reportText(c.use.isFile, text, text, text, scalar)
 		return
 	}
 	text = templateAction().ReplaceAllString(text, "\x00") // $host.name is a variable of the template there.
@@ -68,16 +80,38 @@ func (c Checker) lostBrace(text string, at schema.Pos) {
 			continue
 		}
 		root, _, _ := strings.Cut(code, ".")
-		declaresRoot := func(declaration []string) bool { return declaration[1] == root }
-		isOfScript := slices.ContainsFunc(scriptVariable().FindAllStringSubmatch(text, -1), declaresRoot)
-		c.reportText(!c.use.isMessage && !isOfScript, match[1]+match[2]+code+end, code, code, at)
+		c.reportText(!c.use.isMessage && !c.isOfScript(root, text), match[1]+match[2]+code+end, code, code, scalar)
 	}
+}
+
+// isOfScript reports whether a script, or the environment of its step, has a variable of its own with a name.
+func (c Checker) isOfScript(name, script string) bool {
+	for _, declaration := range scriptVariable().FindAllStringSubmatch(script, -1) {
+		if declaration[1] == name {
+			return true
+		}
+	}
+	commands := endOfCommand().Split(script, -1)
+	for _, variable := range c.step.With["env"].Items() {
+		commands = append(commands, variable.Node.Value)
+	}
+	for _, command := range commands {
+		for word := range strings.FieldsSeq(command) {
+			if strings.HasPrefix(word, name+"=") && !strings.Contains(command, name+".") { // host=$host.name is a slip.
+				return true
+			}
+			if !beforeAssignment().MatchString(word) {
+				break
+			}
+		}
+	}
+	return false
 }
 
 // reportText reports that a name is not replaced. written is the name with what is left of its braces, and code the
 // expression that was probably meant.
-func (c Checker) reportText(isSlip bool, written, name, code string, at schema.Pos) {
-	c.reportAs(isSlip, at, display.Message("%s is taken as text; for its value, write ${%s}", name, code), keepAsText(written))
+func (c Checker) reportText(isSlip bool, written, name, code string, scalar schema.Value) {
+	c.reportAs(isSlip, scalar.Pos(), display.Message("%s is taken as text; for its value, write ${%s}", name, code), keepAsText(scalar, written))
 }
 
 // scriptArgument reports ${1} within a longer text.

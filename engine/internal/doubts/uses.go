@@ -205,6 +205,15 @@ func (c Checker) followPath(path string) {
 	}
 }
 
+// readBy returns the written values of the variables that a text reads, and the items of the step if it reads those.
+func (c Checker) readBy(text string) []schema.Value {
+	values := c.sourcesOf(text)
+	if each := c.step.Each; each != nil && c.mayQuote(each.Value) && strings.Contains(text, language.Item) {
+		values = slices.Concat(values, []schema.Value{each.Value}, c.sourcesOf(each.String()))
+	}
+	return values
+}
+
 // sourcesOf returns the written values of the variables that a text names, and of those that these name in turn.
 func (c Checker) sourcesOf(text string) (values []schema.Value) {
 	isKnown := map[string]bool{}

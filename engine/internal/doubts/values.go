@@ -58,8 +58,8 @@ func (c Checker) value(v schema.Value) {
 		keep := func(v schema.Value) *yaml.Node { return v.Node }
 		text := language.Interpolate(scalar, check, keep, new(schema.Diagnostics)).Node.Value
 		c.scheme(text, at)
-		c.braces(text, at)
-		c.lostBrace(text, at)
+		c.braces(text, scalar)
+		c.lostBrace(text, scalar)
 		c.cutText(scalar)
 		c.brokenName(scalar)
 	}
@@ -106,11 +106,11 @@ func (c Checker) items(each schema.Value) {
 	_, isGroup := c.Inventory.Groups[text]
 	switch {
 	case strings.HasPrefix(text, "groups."), strings.HasPrefix(text, "vars."), strings.HasPrefix(text, "steps."):
-		c.reportText(decidesGate, text, text, text, each.Pos())
+		c.reportText(decidesGate, text, text, text, each)
 	case len(itemsOf(c.Values(text))) > 0:
-		c.reportText(decidesGate, text, text, "vars."+text, each.Pos())
+		c.reportText(decidesGate, text, text, "vars."+text, each)
 	case isGroup && slices.Contains(usualGroups[:2], text): // etcd is also the name of a service.
-		c.reportText(decidesGate, text, text, "groups."+text, each.Pos())
+		c.reportText(decidesGate, text, text, "groups."+text, each)
 	}
 	c.list(each)
 	c.itemKeys(each)

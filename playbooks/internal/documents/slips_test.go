@@ -3,6 +3,7 @@ package documents
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -84,6 +85,9 @@ func postponing(when string) string {
 func asserting(that string) string { return "action: assert\nwith:\n  that: |-\n    ${" + that + "}" }
 func writing(text string) string   { return "action: write-file\nwith:\n  dest: /etc/x\n  text: " + text }
 func running(with string) string   { return "action: run-command\nwith: {" + with + "}" }
+func scripting(script string) string {
+	return "action: run-command\nwith:\n  argv:\n  - sh\n  - -c\n  - |-\n    " + script
+}
 
 func TestGateThatCannotCloseIsRefused(t *testing.T) {
 	const (
@@ -138,6 +142,23 @@ func TestGateThatCannotCloseIsRefused(t *testing.T) {
 	)
 }
 
+func TestGateOnAnUntrimmedOutputDependsOnTheCommand(t *testing.T) {
+	gate := func(script string) sample {
+		return with(scripting(script)+"\n  read_only: true", postponing(`steps.a.stdout == "frozen"`))
+	}
+	for _, script := range []string{
+		"cat /etc/templates/state", "cat /etc/curl/state", "curl -s x | jq -r .state", "curl -s x | jq --raw-output '.a | .b'",
+	} {
+		assertRefused(t, gate(script), "cannot close")
+	}
+	for _, script := range []string{
+		"/usr/bin/curl -s x", "curl -s x | jq -r -j .state", "curl -s x | jq -r .state | base64 -d", `curl "$(cat x | jq -r .url)"`,
+		`printf %s "$(curl x | jq -r .state)"`, "kubectl get cm x -o go-template={{.data.a}}", "kubectl get cm x --template {{.data.a}}",
+	} {
+		assertAccepted(t, gate(script))
+	}
+}
+
 func TestTextThatIsNotReplacedIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		`'server {{ inventory_hostname }}'`: "write ${host.name}",
@@ -151,6 +172,7 @@ func TestTextThatIsNotReplacedIsRefused(t *testing.T) {
 		`'echo ${1}'`:                       "write $${1}",
 		`ticket #42`:                        "ends at the #",
 		`see the channel #ops for help`:     "ends at the #",
+		`m1 #42`:                            "ends at the #",
 		`color #fff`:                        "ends at the #",
 	} {
 		assertRefused(t, with(writing(text)), want)
@@ -160,6 +182,16 @@ func TestTextThatIsNotReplacedIsRefused(t *testing.T) {
 		lenient := with(writing(text)+"\non_error: warn", "action: print\nwith:\n  message: ${vars.shown}").andVars("shown: " + text)
 		assert.Contains(t, warningsFor(t, lenient.request(t)), "mine.yaml:5:", text)
 	}
+	for _, code := range []string{"{{ port + 1 }}", "{{ a if b else c }}", "{{ lookup('file', '/x') }}", "{% if a %}", "{%- endfor %}"} {
+		assertRefused(t, with(writing(`"`+code+`"`)), code+" is not replaced")
+	}
+	assertRefused(t, with(writing(`"host=$host.name\nport=1"`)), "write ${host.name}")
+	assertRefused(t, with(scripting("helm --set host=a; echo $host.name")), "write ${host.name}")
+	assertAccepted(t,
+		with(scripting("run=x; cp a /tmp/$run.id"), scripting("export host=$(hostname) && dig $host.addr.example.com")),
+		with(scripting("cat $host.name")+"\n  env: [host=a]", scripting("awk '{{print($1)}}'")),
+		with(writing(`'{{ if(eq 1 2) }}{{ else if true }}{{ add 1 -2 }}{{/* a + b */}}{{ printf "%d + 1" 2 }}{{ end }} {%s} %{if}'`)),
+	)
 	assertRefused(t, with(running(`argv: [touch, "/etc/{{ inventory_hostname }}"]`)), "write ${host.name}")
 	assertRefused(t, with(running(`argv: [sh, -c, "echo ${1}", sh, a]`)), "write $${1}")
 	assertAccepted(t,
@@ -206,9 +238,15 @@ func TestAllSlipsAreFoundBesideOtherErrors(t *testing.T) {
 
 func TestCommandThatDoesSomethingElseIsRefused(t *testing.T) {
 	const restart = "argv: [systemctl, restart, app], undo: "
-	assertRefused(t, with(running("argv: [rm, -f, /a/*.key]")), `if you mean it, write '${"/a/*.key"}'`)
+	assertRefused(t, with(running("argv: [rm, -f, /a/*.key]")), "no shell expands")
+	for _, argv := range []string{"gzip, /a/*.key", "tar, czf, /x.tgz, /a/*.key", "tar, -C, /, -cf, x, a/*", `rm, 'a${"*"}', /b/*`} {
+		assertRefused(t, with(running("argv: ["+argv+"]")), "no shell expands")
+	}
+	for _, argv := range []string{"[docker, restart, app]", "[nginx, -s, reload]"} {
+		assertRefused(t, with(running("argv: "+argv+", undo: "+argv)), "repeat the command in finally")
+	}
 	assertRefused(t, with(running("argv: [shred, '${item}']")+"\neach: ['*.key']"), "no shell expands")
-	assertRefused(t, with(running(restart+"[systemctl, restart, app]")), `write '${"restart"}' in undo`)
+	assertRefused(t, with(running(restart+"[systemctl, restart, app]")), "undo runs before the old files are back")
 	assertRefused(t, with(writing("x"), running(restart+"[sh, -c, 'systemctl daemon-reload && systemctl reload app']")), "restart-service")
 	assertRefused(t, with(writing("x"), running("argv: '${vars.load}', undo: '${vars.load}'")).andVars("load: [service, app, reload]"), "reload: true")
 	assertAccepted(t,
@@ -217,7 +255,44 @@ func TestCommandThatDoesSomethingElseIsRefused(t *testing.T) {
 			running("argv: [kubectl, get, nodes, '-ojsonpath={.items[*].kind}']"), running("argv: [cp, /a, '/certs.d/[fd00::1]:5000']")),
 		with(writing("x"), running(restart+`[systemctl, '${"restart"}', app]`), running(restart+"[systemctl, stop, app]"),
 			running(restart+"[sh, -c, 'cp /old /new; systemctl restart app']")),
+		with(running(restart+"[sh, -c, 'systemctl unset-environment A && systemctl restart app']"),
+			running("argv: [docker, restart, app], undo: [docker, stop, app]")),
+		with(running("argv: [tar, czf, x, --exclude, '*.key', '--exclude=*.crt', /a]"), running("argv: [tar, xf, x, --wildcards, -C, c, 'a/*']")),
+		with(running("argv: [rm, '${string(vars.port > 1 ? \"a/*\" : \"b\")}']")),
 	)
+}
+
+// In each sample, the part between « and » is replaced by what the error offers.
+func TestMarkThatAnErrorOffersWorks(t *testing.T) {
+	const restart = "argv: [systemctl, restart, app], undo: "
+	offer := regexp.MustCompile(`(?m)(?:as it is, write|replace the \S+ at \S+ by) (.*?)(, with single quotes around the whole text)?$`)
+	marked := regexp.MustCompile(`«.*»`)
+	for _, s := range []sample{
+		with(running(`argv: [rm, "a/${host.name}/x«[»1]"]`)),
+		with(running(`argv: [rm, 'a/${steps.ask.stdout}/«*»']`)),
+		with(running(`argv: [rm, ‹/a/«*».key›]`)),
+		with(running(`argv: [rm, "/a/${vars.name}"]`)).andVars("name: ‹a«*»b›"),
+		with(running(`argv: "${vars.command}"`)).andVars(`command: [rm, "a«?»"]`),
+		with(running(`argv: [rm, "${item}"]`) + "\neach: [a, '«*».key']"),
+		with(running(restart + `[sh, -c, "systemctl daemon-reload; systemctl «reload» ${host.name}"]`)),
+		with(running(restart + `"${vars.command}"`)).andVars("command: [systemctl, ‹«restart»›, app]"),
+		with(writing(`"legend: «{{instance}}»"`)),
+		with(writing(`'«{{ lookup(''file'', "/x") }}»'`)),
+		with(writing(`"«{{ a + »${vars.port} }}"`)),
+		with("action: write-file\nwith: {dest: /etc/x, text: ‹port «$vars.port»›}"),
+	} {
+		errorFor := func(text, quote string) error {
+			text = strings.NewReplacer("«", "", "»", "", "‹", quote, "›", quote).Replace(text)
+			return errorOf(t, request(t, writeTemp(t, "mine.yaml", text), threeMasters))
+		}
+		err := errorFor(s.text(), "")
+		require.Error(t, err, s.text())
+		match := offer.FindStringSubmatch(err.Error())
+		require.NotNil(t, match, err.Error())
+		assert.Equal(t, strings.Contains(s.text(), "‹"), match[2] != "", err.Error())
+		assert.NoError(t, errorFor(marked.ReplaceAllLiteralString(s.text(), match[1]), "'"))
+	}
+	assertRefused(t, with(running(`argv: [rm, '${host.name + "/*"}']`)), "put the expression that gives the * into string()")
 }
 
 func TestValueThatChangesSilentlyIsRefused(t *testing.T) {
@@ -273,6 +348,9 @@ func TestRestartOfTheControlPlaneNeedsSerial(t *testing.T) {
 		"action: write-file\nwith: {dest: /etc/kubernetes/manifests/etcd.yaml, text: x}",
 		"action: renew-other-certs\nwith: {certificates: [{file: /a.crt, key: /a.key, ca: ca, restart: etcd}]}",
 		running("argv: [systemctl, restart, etcd]"),
+		running("argv: [timeout, '60', systemctl, restart, etcd]"),
+		scripting("systemctl restart 'etcd'"),
+		"action: restart-service\nwith: {name: docker}",
 	} {
 		s := with(step)
 		assertRefused(t, s.in("hosts: masters"), want)
@@ -281,6 +359,7 @@ func TestRestartOfTheControlPlaneNeedsSerial(t *testing.T) {
 	assertRefused(t, with(restart+"\nwhen: host.name == 'm1'", restart+"\nwhen: host.name == 'm2'").in("hosts: masters"), want)
 	for _, step := range []string{
 		restart + "\nonce: true",
+		"action: restart-service\nwith: {name: docker, reload: true}",
 		restart + "\nwhen: host.name == groups.masters[0] && steps.ask.rc == 0",
 		restart + "\nwhen: vars.port == 0",
 		restart + "\nwith: {method: none}",
@@ -290,6 +369,8 @@ func TestRestartOfTheControlPlaneNeedsSerial(t *testing.T) {
 		assertAccepted(t, with(step).in("hosts: masters"))
 	}
 	assertAccepted(t, with(restart).in("hosts: [m1, workers]"))
+	registries := with(running("argv: [systemctl, restart, docker]")).in("hosts: all").text()
+	assert.NoError(t, errorOf(t, request(t, writeTemp(t, "mine.yaml", registries), "version: 1\nhosts: {r1, r2}")))
 }
 
 func TestRestartThatAnOverlayAddsNeedsSerial(t *testing.T) {
