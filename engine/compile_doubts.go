@@ -32,7 +32,7 @@ func (b *builder) checkDoubts() {
 		HostType:  hostType,
 		Inventory: b.Inventory,
 		Declared:  b.Playbook.Vars,
-		Written:   b.assignments,
+		Written:   b.assignmentsWithoutPasswords(),
 		Steps:     map[string]schema.Step{},
 		Values:    b.publicValuesOf,
 		Ignores:   isShipped,
@@ -60,6 +60,23 @@ func (b *builder) checkDoubts() {
 		checker.Variable(name)
 	}
 	b.reportDoubts(found)
+}
+
+// assignmentsWithoutPasswords leaves out the values whose braces are all in a password. Those are no slip, and an error
+// would quote them.
+func (b *builder) assignmentsWithoutPasswords() map[string][]schema.Value {
+	isPassword := func(value schema.Value) bool {
+		if value.Node == nil {
+			return false
+		}
+		shown, _ := b.plan.secrets.HideKnown(value.Node.Value)
+		return shown != value.Node.Value && !strings.ContainsAny(shown, "{$")
+	}
+	public := map[string][]schema.Value{}
+	for name, values := range b.assignments {
+		public[name] = slices.DeleteFunc(slices.Clone(values), isPassword)
+	}
+	return public
 }
 
 // reportDoubts reports each doubt once. One in a variable is a slip if it is one for any step that reads it.
