@@ -78,6 +78,9 @@ func (expressionError) NeedsEdit() {}
 // explainExpression returns the error of an expression with its likely cause.
 func (s *stepRun) explainExpression(e *language.Expression, err error) error {
 	if errors.As(err, new(language.MissingFieldError)) { // It names its cause, and the next answer may have the field.
+		if s.step.guarding != notAGate {
+			return display.Errorf("%w; choose a default that keeps this gate closed, unless a missing field means that the run may go on", err)
+		}
 		return err
 	}
 	explained := s.explainMissing(e, err)

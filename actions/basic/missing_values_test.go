@@ -30,6 +30,8 @@ func TestEachKindOfConditionFailsOnAMissingField(t *testing.T) {
 		require.ErrorContains(t, report.Err, ".frozen has no value, because the answer lacks it", steps)
 		assert.NotContains(t, report.Err.Error(), "s3cret")
 	}
+	report := runSteps(t, answer, "action: postpone\nwith: {reason: frozen}\nwhen: "+field)
+	assert.ErrorContains(t, report.Err, "choose a default that keeps this gate closed")
 }
 
 func TestAdviceForAMissingFieldWorks(t *testing.T) {
@@ -60,7 +62,11 @@ func TestAdviceForAMissingFieldWorks(t *testing.T) {
 		run := func(when string) *engine.Report {
 			return runSteps(t, answerOf(answer), echo+"\nwhen: 'false'", echo+"\nwhen: '"+inFull(when)+"'")
 		}
-		assert.ErrorContains(t, run(c.when).Err, "write "+inFull(c.advice), c.when)
+		advice := c.advice
+		if start, isBoolean := strings.CutSuffix(advice, "?? false)"); isBoolean {
+			advice = "either " + start + "?? true) or " + advice
+		}
+		assert.ErrorContains(t, run(c.when).Err, "write "+inFull(advice), c.when)
 		corrected := run(strings.Replace(c.when, c.wrong, c.advice, 1))
 		require.NoError(t, corrected.Err, c.when)
 		assert.Equal(t, engine.StatusSkipped, corrected.Steps["m1"][2].Status, c.when)

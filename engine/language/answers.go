@@ -244,5 +244,8 @@ func (c *answerCheck) noValue(offset int, why string) error {
 		return display.Errorf("%s has no value on some host, because %s; let the plug-in print it, even if it is empty", written, why)
 	}
 	advice := quotedFor(c.pos, withDefault(c.tree, node))
+	if start, isBoolean := strings.CutSuffix(advice, " ?? false)"); isBoolean { // Either one may be what opens a gate.
+		advice = display.Message("either %s or %s", start+" ?? true)", advice)
+	}
 	return display.Errorf("%s has no value, because %s; if that is to be expected, write %s", written, why, advice)
 }
