@@ -4,7 +4,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"certbook/engine/language"
 	"certbook/schema"
@@ -14,7 +13,7 @@ import (
 )
 
 // A command never gets the empty text of a skipped step; see run_missing_values.go. A cleanup that fails for that
-// reason could leave a node drained, so this file finds it before the run.
+// reason could leave a node drained, so this file finds it before the run. compile_cleanups_trial.go evaluates it.
 
 // isCleanup reports whether a step is in finally, or at always_after_host.
 func (b *builder) isCleanup(step *PlannedStep) bool {
@@ -51,44 +50,32 @@ func (b *builder) checkCleanupArguments() {
 
 // checkCleanup does that for one cleanup. steps has all steps of the plan.
 func (b *builder) checkCleanup(cleanup stepInPlay, steps []stepInPlay) {
-	reported := map[string]bool{}
-	for _, e := range cleanup.guardedArguments() {
-		for _, use := range e.OutputsWithoutDefault() {
-			at := slices.IndexFunc(steps, func(s stepInPlay) bool { return s.ID == use.Step })
-			if at < 0 || reported[use.Step] || !isText(steps[at].spec, use.Path) {
-				continue
-			}
-			use.IsList = steps[at].items != nil
-			staysList := use.IsList && e.Type != nil && e.Type.Kind() != reflect.String
-			// An uncordon that only follows a drain may read whatever the drain could.
-			rulesOutSkip := func(reader stepInPlay) bool {
-				isRelevant := reader == cleanup || cleanup.onlyFollows(reader.PlannedStep)
-				return isRelevant && (reader.tests(use.Step) || !b.mayBeSkipped(steps[:at+1], use.Host, reader))
-			}
-			if staysList || slices.ContainsFunc(steps, rulesOutSkip) {
-				continue
-			}
-			reported[use.Step] = true
-			b.refuseNewRun(&schema.Diagnostic{Pos: e.Pos, Message: display.Message(
-				"the cleanup %s cannot run if the step %s is skipped, because %s has no value then; %s",
-				cleanup.ID, use.Step, use.Text, cleanup.adviceAbout(use))})
-			if b.IsRepair && cleanup.placed != nil && !cleanup.Warns { // It may be left out, so no node may be drained.
-				b.plan.lostCleanups = withNew(b.plan.lostCleanups, []string{cleanup.ID})
-			}
+	arguments := cleanup.guardedArguments()
+	for at, source := range steps {
+		if !slices.ContainsFunc(arguments, source.mayGiveTextTo) {
+			continue
+		}
+		use, isFound := b.newSkipTrial(steps, at, cleanup).emptyText(cleanup)
+		if !isFound {
+			continue
+		}
+		b.refuseNewRun(&schema.Diagnostic{Pos: use.Pos, Message: display.Message(
+			"the cleanup %s cannot run if the step %s is skipped, because %s has no value then; %s",
+			cleanup.ID, use.Step, use.Text, cleanup.adviceAbout(use))})
+		if cleanup.placed != nil && !cleanup.Warns { // If the run starts all the same, it must drain no node.
+			b.plan.unsureCleanups = withNew(b.plan.unsureCleanups, []string{cleanup.ID})
 		}
 	}
 }
 
-// onlyFollows reports whether the condition of the step is false if another one was skipped.
-func (s *PlannedStep) onlyFollows(other *PlannedStep) bool {
-	if !s.tests(other.ID) {
+// mayGiveTextTo reports whether an expression may read an output of the step without a default.
+func (s *PlannedStep) mayGiveTextTo(e *language.Expression) bool {
+	isRemote := slices.Contains(e.RemoteSteps, s.documentID) || e.AnyRemoteStep && e.Members[s.documentID]
+	if !isRemote && !e.AnyStep && !slices.Contains(e.Steps, s.documentID) {
 		return false
 	}
-	writtenID := other.ID[strings.LastIndex(other.ID, ".")+1:] // The ID of a hook may begin with the name of its play.
-	hasRun := []string{"X.changed", "X.changed || X.failed", "X.failed || X.changed", "not X.skipped", "!X.skipped"}
-	return slices.ContainsFunc(conjunctsOf(s.written.When), func(part string) bool {
-		return slices.Contains(hasRun, strings.NewReplacer("steps."+writtenID+".", "X.", " or ", " || ").Replace(part))
-	})
+	outputs, _ := language.ValueOf(reflect.ValueOf(s.spec.Outputs)).(map[string]any)
+	return e.SelectsWithoutDefault(outputs)
 }
 
 // guardedArguments returns the expressions in the step's arguments that must not have the empty text of a skipped step.
@@ -106,19 +93,13 @@ func (s *PlannedStep) guardedArguments() []*language.Expression {
 	return list
 }
 
-// tests reports whether the condition of the step reads the result of another one.
-func (s *PlannedStep) tests(id string) bool {
-	return slices.ContainsFunc(s.bounds(), func(bound *boundStep) bool {
-		return bound.when != nil && (slices.Contains(bound.when.Steps, id) || slices.Contains(bound.when.RemoteSteps, id))
-	})
-}
-
-// mayBeSkipped reports whether the last of some steps can be skipped although the reader runs. onHost is the host whose
-// result that reads, as in [language.StepRef].
-func (b *builder) mayBeSkipped(steps []stepInPlay, onHost string, reader stepInPlay) bool {
+// hostsThatMaySkip returns the hosts on which the last of some steps can be skipped although the reader runs.
+// isOwnHost says that the reader runs on that same host.
+func (b *builder) hostsThatMaySkip(steps []stepInPlay, reader stepInPlay, isOwnHost bool) map[string]bool {
+	hosts := map[string]bool{}
 	source := steps[len(steps)-1]
 	if source.Off != "" || source.placed.Opens() { // checkDisabledSteps reports the first, and no hook runs without its opener.
-		return false
+		return nil
 	}
 	// A hook only cleans up where the run has begun its work, but finally also runs behind a closed gate.
 	holdsSourceBack := func(gate stepInPlay) bool {
@@ -129,25 +110,30 @@ func (b *builder) mayBeSkipped(steps []stepInPlay, onHost string, reader stepInP
 	isBehindGate := isInFinally && !source.isCleanup && slices.ContainsFunc(steps[:len(steps)-1], holdsSourceBack)
 	isAtOtherPlace := source.placed != nil && (reader.placed == nil || source.placed.Opener != reader.placed.Opener)
 	if isBehindGate || isAtOtherPlace { // An emergency skips the hooks at before_run and before_host.
-		return true
+		for host := range b.plan.Hosts {
+			hosts[host] = true
+		}
+		return hosts
 	}
 	ofReader := conjunctsOf(reader.written.When)
 	needed := conjunctsOf(source.written.When)
-	if onHost == "" {
+	if isOwnHost {
 		needed = slices.DeleteFunc(needed, func(part string) bool { return slices.Contains(ofReader, part) })
 	}
 	runsOn := func(host string) bool {
 		return !slices.ContainsFunc(needed, func(part string) bool { return !b.isKnownToBe(true, part, source.play.vars[host]) })
 	}
 	if len(needed) == 0 || source.Once && slices.ContainsFunc(source.play.Hosts(), runsOn) {
-		return false
+		return nil
 	}
-	return slices.ContainsFunc(source.play.Hosts(), func(host string) bool {
-		_, namesHost := b.plan.Hosts[onHost]
+	for _, host := range source.play.Hosts() {
 		isFalse := func(part string) bool { return b.isKnownToBe(false, part, reader.play.vars[host]) }
-		isUnread := namesHost && host != onHost || onHost == "" && (!reader.play.hasHost(host) || slices.ContainsFunc(ofReader, isFalse))
-		return !isUnread && !runsOn(host)
-	})
+		isUnread := isOwnHost && (!reader.play.hasHost(host) || slices.ContainsFunc(ofReader, isFalse))
+		if !isUnread && !runsOn(host) {
+			hosts[host] = true
+		}
+	}
+	return hosts
 }
 
 // conjunctsOf returns the parts of a condition that all have to be true. condition may be nil.

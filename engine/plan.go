@@ -61,7 +61,8 @@ type Plan struct {
 	past     earlierAttempts
 	isRepair bool // see Compiler.IsRepair
 
-	lostCleanups []string // see Compiler.LostCleanups
+	lostCleanups   []string // see Compiler.LostCleanups
+	unsureCleanups []string // These hooks at always_after_host may need a text of a skipped step.
 
 	undonePlan *Plan                   // of a rollback: the plan of the operation, with its results
 	toUndo     map[string][]stepToUndo // and what it has to undo, by host

@@ -40,6 +40,7 @@ type earlierStep struct {
 	workspace     string    // see PlannedStep
 	wasRolledBack bool      // The step has made changes, and none of them is left.
 	unverified    bool      // see loggedStep
+	isOwed        bool      // It is a cleanup, and a node may be drained until it has run.
 	cut           cutTry    // The step goes on from this try.
 	digest        string
 	findings      []Finding
@@ -121,6 +122,7 @@ func (e *earlierAttempts) addSteps(before *Past, play *PlannedPlay, decisions re
 				workspace:     step.workspace,
 				wasRolledBack: logged.UndoneAt > 0 && len(logged.toRevert(step, host)) == 0,
 				unverified:    logged.unverified,
+				isOwed:        before.owes(play, step, host),
 				digest:        logged.digest,
 				findings:      logged.findings,
 			}

@@ -11,7 +11,10 @@ import (
 
 // A new run is refused if it would drain a node, and could not run the hook that uncordons it. A repair, a resume and a
 // rollback must start all the same; see [Compiler.LostCleanups]. They start no hook at before_host, and they name the
-// hosts on which an earlier attempt has.
+// hosts on which an earlier attempt has. A cleanup that only may lack a text is tried, and is named if it does.
+
+// cleanupsAtRisk returns the IDs of the cleanups that cannot run, or may not be able to.
+func (p *Plan) cleanupsAtRisk() []string { return slices.Concat(p.lostCleanups, p.unsureCleanups) }
 
 // needsCleanup reports whether the step is a hook at before_host after which a cleanup may have to follow.
 func (s *PlannedStep) needsCleanup() bool {
@@ -26,7 +29,7 @@ func (s *stepRun) skipForLostCleanup(ctx context.Context) {
 		s.skipAsDone(ctx)
 		return
 	}
-	reason := display.Message("the cleanup %s could not follow it", strings.Join(s.plan.lostCleanups, ", "))
+	reason := display.Message("the cleanup %s could not follow it", strings.Join(s.plan.cleanupsAtRisk(), ", "))
 	s.end(StatusSkipped, Event{Kind: StepSkipped, Message: reason}, Result{})
 }
 
@@ -62,15 +65,26 @@ func (p *Plan) nameLostCleanups(operation *Plan, past *Past, hosts []string) {
 
 // hasStartedHookOn reports whether an attempt has started a hook on a host that needs a cleanup.
 func (p *Past) hasStartedHookOn(host string, operation *Plan) bool {
-	for i := range operation.Plays {
-		play := &operation.Plays[i]
-		for _, step := range stepsOn(host, play.Steps) {
-			if step.needsCleanup() && p.stepOf(play, step, host).IntentAt > 0 {
-				return true
-			}
+	return slices.ContainsFunc(operation.Plays, func(play PlannedPlay) bool { return p.lastHookAt(&play, host) > 0 })
+}
+
+// lastHookAt returns when a play has last started such a hook on a host, or 0.
+func (p *Past) lastHookAt(play *PlannedPlay, host string) (at int) {
+	for _, step := range stepsOn(host, play.Steps) {
+		if step.needsCleanup() {
+			at = max(at, p.stepOf(play, step, host).IntentAt)
 		}
 	}
-	return false
+	return at
+}
+
+// owes reports whether a step is a cleanup that has not ended since such a hook was last started on a host.
+func (p *Past) owes(play *PlannedPlay, step *PlannedStep, host string) bool {
+	if !step.isCleanup {
+		return false
+	}
+	hookAt, logged := p.lastHookAt(play, host), p.stepOf(play, step, host)
+	return hookAt > 0 && (logged.status == "" || logged.ResultAt < hookAt)
 }
 
 // lostCleanupAction has the IDs of the cleanups that the user has to do by hand on its host.

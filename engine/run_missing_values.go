@@ -101,6 +101,9 @@ func isText(spec Spec, path []string) bool {
 
 // adviceAbout says what to write in a step that reads an output of one that may be skipped.
 func (s *PlannedStep) adviceAbout(use language.OutputUse) string {
+	if s.isCleanup { // A condition would skip the cleanup, and leave the node drained.
+		return display.Message("give it a default, as in %s", use.WithDefault())
+	}
 	condition := "not " + use.Result + ".skipped"
 	if own := s.written.When; own != nil {
 		condition += " && (" + strings.ReplaceAll(strings.TrimSpace(own.Value), "\n", " ") + ")"
@@ -127,8 +130,12 @@ func (s *stepRun) endOnExpression(ctx context.Context, err error) {
 			What: display.Message("step %s is left out: %v", s.step.ID, err),
 			Cure: display.Message("the run goes on without it; do by hand what is still needed, and correct the step before the next run"),
 		}
+		if s.earlier.isOwed {
+			finding.Code = missedCleanup
+		}
 		reason := display.Message("it needs an output of a skipped step")
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: reason}, Result{Findings: []Finding{finding}})
+		s.h.reports[len(s.h.reports)-1].isLeftOut = true
 	default:
 		s.fail(ctx, err, Result{})
 	}
@@ -151,11 +158,22 @@ func (s *stepRun) skippedText() error {
 }
 
 // mayBeLeftOut reports whether the run goes on without the step, because its failure would roll back finished work
-// or stop a repair. A cleanup that an earlier run owes has to fail, so that it stays owed.
+// or stop a repair or a resume. In a rollback, a cleanup that the undone run owes has to fail, so that it stays owed.
 func (s *stepRun) mayBeLeftOut() bool {
 	if s.step.placed == nil || s.step.original != nil {
 		return false
 	}
 	followsWork := s.step.placed.Place == schema.AfterHost || s.step.placed.Place == schema.AfterRun
-	return followsWork || s.isRepair || s.plan.isRepair
+	followsNoHook := s.step.isCleanup && len(s.plan.cleanupsAtRisk()) > 0
+	return followsWork || followsNoHook || s.isRepair || s.plan.isRepair
+}
+
+// HasLeftOutHook reports whether the run has gone on without a hook that needs a text of a skipped step.
+func (rep *Report) HasLeftOutHook() bool {
+	for _, steps := range rep.Steps {
+		if slices.ContainsFunc(steps, func(step *StepReport) bool { return step.isLeftOut }) {
+			return true
+		}
+	}
+	return false
 }

@@ -115,6 +115,8 @@ type StepReport struct {
 	guards guarded   // what the step guards, or the gate that has held it back
 	until  time.Time // see Result.Until
 
+	isLeftOut bool // see Report.HasLeftOutHook
+
 	public bool           // no output may be secret
 	logged map[string]any // the outputs in a log
 }

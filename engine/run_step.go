@@ -121,7 +121,7 @@ func (s *stepRun) skipIfNotToRun(ctx context.Context) bool {
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: postponedPrefix + reason}, Result{})
 	case reason != "": // The gate has run on another host, so the report of this one does not have the reason yet.
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Guards: string(guards)}, Result{Postponed: reason})
-	case len(s.plan.lostCleanups) > 0 && s.step.needsCleanup():
+	case len(s.plan.cleanupsAtRisk()) > 0 && s.step.needsCleanup():
 		s.skipForLostCleanup(ctx)
 	case ranOn != "" && ranOn != s.h.name:
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "it runs once, on " + ranOn}, Result{})

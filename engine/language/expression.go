@@ -71,6 +71,7 @@ type Expression struct {
 	program       *vm.Program
 	rewrites      []ast.Visitor   // what was done to its tree
 	options       []expr.Option   // those with which it was compiled, without the types
+	types         types.Map       // those of the names that it uses
 	Type          reflect.Type    // type of its value; nil if known at run time only
 	regexpSize    int             // size of its regular expressions, see regexpSize
 	roots         map[string]bool // top-level names that it uses
@@ -166,7 +167,8 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 		expr.DisableBuiltin("fromJSON"), expr.Function("fromJSON", fromJSON, new(func(string) any)),
 		expr.DisableBuiltin("toJSON"), expr.Function("toJSON", toJSON, new(func(any) string)),
 	}, options...)
-	program, err := CompileProgram(text, append([]expr.Option{expr.Env(names.usedTypes())}, names.e.options...)...)
+	names.e.types = names.usedTypes()
+	program, err := CompileProgram(text, append([]expr.Option{expr.Env(names.e.types)}, names.e.options...)...)
 	if err != nil {
 		addExpressionError(err, text, at, in, d)
 		return nil

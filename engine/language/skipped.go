@@ -9,6 +9,7 @@ import (
 	"certbook/schema"
 	"certbook/schema/display"
 
+	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/ast"
 )
 
@@ -55,6 +56,7 @@ func (e *Expression) EvalArgument(env map[string]any, listsTexts func(step, outp
 		env = withResults(env, withoutNotes)
 	}
 	t := skippedTrial{e: e, valueUses: usesIn(e.rewrittenTree()), listsTexts: listsTexts, empty: map[unsafe.Pointer]result{}}
+	t.testedTexts = map[int]*SkippedTextError{}
 	emptyOutputs := map[StepRef]result{}
 	for _, r := range e.resultsIn(withEmptyOutputs(env)) {
 		emptyOutputs[StepRef{r.host, r.step}] = r
@@ -64,7 +66,8 @@ func (e *Expression) EvalArgument(env map[string]any, listsTexts func(step, outp
 			t.empty[identityOf(r.values)] = emptyOutputs[StepRef{r.host, r.step}]
 		}
 	}
-	value, err := try(e.code, e.options, env, t.beforeRead)
+	options := append(slices.Clip(e.options), expr.Function(nameFunction, t.useName), expr.Patch(&t))
+	value, err := try(e.code, options, env, t.beforeRead)
 	text, isText := value.(string)
 	switch {
 	case t.problem != nil:
@@ -85,11 +88,47 @@ type skippedTrial struct {
 	listsTexts func(step, output string) bool
 	empty      map[unsafe.Pointer]result // It has the empty outputs for each skipped result, and for each mapping in those.
 
+	testedTexts map[int]*SkippedTextError // By offset, these are the errors in case a name of let passes on a tested text.
+
 	problem   *SkippedTextError
 	emptyList *SkippedTextError // This is the error in case the expression makes an empty text of a list of texts.
 }
 
+// nameFunction is the name of a function that no document can call.
+const nameFunction = "use name"
+
+// Visit implements ast.Visitor. It passes each use of a tested name of let to useName.
+func (t *skippedTrial) Visit(node *ast.Node) {
+	if name, isName := (*node).(*ast.IdentifierNode); isName && t.carried[offsetOf(name)] != nil {
+		arguments := []ast.Node{name, &ast.IntegerNode{Value: offsetOf(name)}}
+		*node = &ast.CallNode{Callee: &ast.IdentifierNode{Value: nameFunction}, Arguments: arguments}
+	}
+}
+
+// useName returns the value of a name. That counts as a read of the empty texts from which the value was made.
+func (t *skippedTrial) useName(arguments ...any) (any, error) {
+	value, offset := arguments[0], arguments[1].(int)
+	delete(t.testedTexts, offset) // It is from an earlier iteration of a loop.
+	for _, part := range t.carried[offset] {
+		if problem := t.testedTexts[part]; problem != nil {
+			return value, t.useText(offset, problem)
+		}
+	}
+	return value, nil
+}
+
+// useText returns the problem with an empty text, unless the node at an offset is only tested.
+func (t *skippedTrial) useText(offset int, problem *SkippedTextError) error {
+	if t.tested[offset] {
+		t.testedTexts[offset] = problem
+		return nil
+	}
+	t.problem = problem
+	return problem
+}
+
 func (t *skippedTrial) beforeRead(r read) (any, error) {
+	delete(t.testedTexts, r.offset) // It is from an earlier iteration of a loop.
 	empty, isSkipped := t.empty[identityOf(r.from)]
 	if !isSkipped || statusFields[r.name()] != nil && empty.values["skipped"] == true {
 		return r.from, nil
@@ -101,10 +140,7 @@ func (t *skippedTrial) beforeRead(r read) (any, error) {
 	case map[string]any:
 		t.empty[identityOf(output)] = result{empty.host, empty.step, output}
 	case string:
-		if !t.tested[r.offset] {
-			t.problem = t.errorAt(r, empty)
-			return nil, t.problem
-		}
+		return empty.values, t.useText(r.offset, t.errorAt(r, empty))
 	case []any:
 		if !t.tested[r.offset] && t.listsTexts(empty.step, r.name()) {
 			t.emptyList = t.errorAt(r, empty)
@@ -138,6 +174,26 @@ func (e *Expression) writtenAt(offset int) (output, step string) {
 		return false
 	})
 	return node.String(), step
+}
+
+// SelectsWithoutDefault reports whether the expression may select one of the keys of a mapping from anything, and has
+// no default for that.
+func (e *Expression) SelectsWithoutDefault(mapping map[string]any) bool {
+	tree := e.rewrittenTree()
+	defaulted := usesIn(tree).defaulted
+	return ast.Find(tree, func(node ast.Node) bool {
+		var key ast.Node
+		if member, isMember := node.(*ast.MemberNode); isMember {
+			key = member.Property
+		} else if call, isCall := node.(*ast.BuiltinNode); isCall && call.Name == "get" && len(call.Arguments) == 2 {
+			key = call.Arguments[1]
+		}
+		if key == nil || defaulted[offsetOf(node)] {
+			return false
+		}
+		name, isWritten := key.(*ast.StringNode)
+		return !isWritten || mapping[name.Value] != nil
+	}) != nil
 }
 
 // OutputsWithoutDefault returns the outputs that may become a part of the expression's value, and have no default.

@@ -13,13 +13,16 @@ type valueUses struct {
 	inDefaulted map[int]bool // A defaulted field is selected from it, as from a in a.b ?? 1.
 	tested      map[int]bool // It only decides something, and does not become a part of the expression's value.
 
+	// carried has for each use of a name of let the parts of its value that only count as tested because the name is.
+	carried map[int][]int
+
 	soughtKeys map[string]bool // The expression asks for these keys, as in "frozen" in ANSWER.
 }
 
 func usesIn(tree ast.Node) valueUses {
 	u := valueUses{
 		defaulted: map[int]bool{}, optional: map[int]bool{}, inDefaulted: map[int]bool{}, tested: map[int]bool{},
-		soughtKeys: map[string]bool{},
+		carried: map[int][]int{}, soughtKeys: map[string]bool{},
 	}
 	ast.Walk(&tree, u)
 	return u
@@ -80,9 +83,23 @@ func (u valueUses) visitLet(let *ast.VariableDeclaratorNode) {
 	if isUsedIn(u.defaulted) || isUsedIn(u.optional) {
 		u.markDefaulted(let.Value)
 	}
-	if isUsedIn(u.tested) {
-		u.markTested(let.Value)
+	if !isUsedIn(u.tested) {
+		return
 	}
+	var parts []int
+	ast.Find(let.Value, func(n ast.Node) bool {
+		if !u.tested[offsetOf(n)] {
+			parts = append(parts, offsetOf(n))
+		}
+		return false
+	})
+	ast.Find(let.Expr, func(n ast.Node) bool {
+		if name, isName := n.(*ast.IdentifierNode); isName && name.Value == let.Name {
+			u.carried[offsetOf(name)] = parts
+		}
+		return false
+	})
+	u.markTested(let.Value)
 }
 
 func (u valueUses) markDefaulted(node ast.Node) {
