@@ -97,6 +97,23 @@ insert:
 	require.NoFileExists(t, s.Dir+"/m2/srv/drained")
 }
 
+func TestRepairThatLeavesOutAHookNeedsAttention(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewCustomized(t)
+	nodetest.Put(t, s.Site, `version: 1
+insert:
+- at: after_host
+  steps:
+  - {id: ask, action: run-command, when: host.name == "m1", with: {argv: [echo, x], read_only: true}}
+  - {id: ship, action: write-file, with: {dest: /srv/shipped, text: "${steps.ask.stdout}"}}
+`, 0o600)
+	require.NoError(t, os.Remove(s.Dir+"/m2/etc/kubernetes/pki/front-proxy-ca.crt"))
+	repair := s.Exits(t, 3, "certbook", "repair", "-i", s.Inventory, "-f", s.Site, "--yes", "--set", "renew_before=1d")
+	require.Contains(t, repair, "is left out")
+	require.FileExists(t, s.Dir+"/m2/etc/kubernetes/pki/front-proxy-ca.crt")
+	require.NoFileExists(t, s.Dir+"/m2/srv/shipped")
+}
+
 func TestPlanGivesReasonsForForcedSteps(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewSandbox(t, sandbox.ValidFor, func(string) {})

@@ -182,6 +182,10 @@ func (p *repairPrinter) end(ctx context.Context, repaired *launch.Repaired, err 
 	if err == nil {
 		p.sayHealthy(repaired.Check.Report, found)
 	}
+	hasLeftOutHook := func(step launch.TakenStep) bool { return step.Result.Report.HasLeftOutHook() }
+	if err == nil && slices.ContainsFunc(repaired.Steps, hasLeftOutHook) { // No check can see that its work is missing.
+		return &exitError{code: 3}
+	}
 	return err
 }
 
