@@ -64,7 +64,7 @@ func TestRunWithoutAStepIsResumed(t *testing.T) {
 insert:
 - at: always_after_host
   steps:
-  - {id: unfit, action: write-file, with: {dest: /srv/unfit, text: "${steps.backup_kubernetes.path}"}}
+  - {id: unfit, action: write-file, with: {dest: /srv/unfit, text: "${steps.backup_kubernetes.changed}"}}
   - {id: fit, action: write-file, with: {dest: /srv/fit, text: "${change.playbook}"}}
 `, 0o600)
 	killed := s.Exits(t, -1, "certbook-cut", "kill", "step-started m1/trust_restart", "run", "rotate-ca", "-i", s.Inventory, "-f", s.Site, "--set", "stage=trust", "--yes")

@@ -207,6 +207,12 @@ func TestTextThatIsNotReplacedIsRefused(t *testing.T) {
 	)
 }
 
+func TestBracesInAPasswordAreNoSlip(t *testing.T) {
+	step := writing(`"${vars.db_password} ${vars.url}"`)
+	assertAccepted(t, with(step).andVars(`db_password: "ab{{cd}}ef12345"`+"\nurl: x"))
+	assertRefused(t, with(step).andVars(`db_password: abcdef12345`+"\nurl: 'https://ops:abcdef12345@{{ port }}'"), "${vars.port}")
+}
+
 func TestSlipInAnIncludedFileIsRefused(t *testing.T) {
 	r := with(writing("{include: x.cfg}")).request(t)
 	require.NoError(t, os.WriteFile(filepath.Join(filepath.Dir(r.Playbook), "x.cfg"), []byte("a\nserver {{ name }}\n"), 0o600))
