@@ -62,6 +62,9 @@ type Compiler struct {
 	// have mistakes for which a new run is refused.
 	IsRepair bool
 
+	// AcceptUnused makes warnings of the errors about variables that nothing reads, such as misspelled ones.
+	AcceptUnused bool
+
 	// HasNoGates says that the gates of overlays do not apply to the playbook, because it does not change the cluster.
 	HasNoGates bool
 

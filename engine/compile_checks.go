@@ -88,10 +88,18 @@ func (b *builder) checkUnusedVariables() {
 	if readsComputedName || hasUnknownAction { // Any variable might be read then.
 		return
 	}
+	var accepted schema.Diagnostics
+	check.mistakes = &b.errs
+	if b.AcceptUnused {
+		check.mistakes = &accepted
+	}
 	check.commandLine(refused)
 	check.overlays()
 	check.plays()
 	check.otherDocuments()
+	for _, line := range accepted.Lines() {
+		b.warn(line)
+	}
 }
 
 // refuseSecretsInSet reports the secret variables that --set sets, and returns their names. Other users of the
@@ -116,6 +124,8 @@ type unusedCheck struct {
 	*builder
 	declared []string        // the variables that the playbook declares
 	read     map[string]bool // the variables that any expression reads
+
+	mistakes *schema.Diagnostics // gets the variables that nothing reads
 
 	// partlyApplied has the overlays with optional changes that do not fit this playbook. Those changes may be
 	// the only readers of the overlay's variables.
@@ -162,8 +172,12 @@ func (c unusedCheck) commandLine(alreadyReported map[string]bool) {
 		if alreadyReported[name] || c.isUsed(name) {
 			continue
 		}
+		mistakes := c.mistakes
+		if c.isForOtherPlaybook(name) { // It is not misspelled, and this playbook cannot do what it asks for.
+			mistakes = &c.errs
+		}
 		if !c.warnIfFormer(name, value) {
-			c.errs.Add(value.Pos(), "no variable %q in playbook %q%s", name, c.playbook.Name.Value, c.advice(name))
+			mistakes.Add(value.Pos(), "no variable %q in playbook %q%s", name, c.playbook.Name.Value, c.advice(name))
 		}
 	}
 }
@@ -181,7 +195,7 @@ func (c unusedCheck) overlays() {
 				continue
 			}
 			if value := overlay.Vars[name]; !c.warnIfFormer(name, value) {
-				c.errs.Add(value.Pos(), "variable %q is not used%s", name, c.advice(name))
+				c.mistakes.Add(value.Pos(), "variable %q is not used%s", name, c.advice(name))
 			}
 		}
 	}
@@ -201,7 +215,7 @@ func (c unusedCheck) plays() {
 			} else if name == overrulingVariable {
 				c.errs.Add(value.Pos(), "variable %q has no effect in a play; set it for the whole playbook", name)
 			} else if !c.isUsed(name) {
-				c.errs.Add(value.Pos(), "variable %q is not used%s", name, c.advice(name))
+				c.mistakes.Add(value.Pos(), "variable %q is not used%s", name, c.advice(name))
 			}
 		}
 	}
@@ -232,7 +246,7 @@ func (c unusedCheck) otherDocuments() {
 			}
 			reported[pos] = true
 			if meant := schema.Misspelt(name, c.declared); meant != "" {
-				c.errs.Add(pos, "variable %q is not used; did you mean %q?", name, meant)
+				c.mistakes.Add(pos, "variable %q is not used; did you mean %q?", name, meant)
 				continue
 			}
 			note := fmt.Sprintf("%s: variable %q is not used in playbook %q", pos, name, c.playbook.Name.Value)

@@ -28,7 +28,8 @@ func (c *Cluster) loadDocuments(ctx context.Context, playbook string) (*document
 		Terse:        o.Terse,
 		Lint:         o.Lint,
 		AcceptSlips:  o.continuesRun,
-		IsRepair:     o.isRepair,
+		AcceptTypos:  o.IsRefusedTimer || o.repeatsRun,
+		IsRepair:     o.isRepair || o.IsRefusedTimer,
 		Notice:       c.noticeOnce,
 
 		LeftOutOverlays: o.leftOutOverlays,

@@ -30,6 +30,10 @@ type Options struct {
 
 	RolloutHasYes bool // A person has started the rollout with --yes, which answers its confirm steps.
 
+	// IsRefusedTimer says that a timer whose documents are refused starts the job. It loads them as a repair does, and
+	// also goes without the variables, steps and plays whose names are wrong.
+	IsRefusedTimer bool
+
 	// The caller may have compared the run with a saved plan. The log records its file, as [engine.Invocation] says.
 	SavedPlan string
 	Expect    string
@@ -61,6 +65,8 @@ type Options struct {
 	WhyWait func(inventory string) string
 
 	isRepair bool // 'certbook repair' starts the run.
+
+	repeatsRun bool // The documents are those of an earlier run, which a refused timer may have started.
 
 	leftOutOverlays []string // The run goes without these overlays of the inventory.
 

@@ -9,8 +9,8 @@ import (
 	"certbook/schema"
 )
 
-// A run may have gone without an overlay that its inventory names. An earlier release has ignored certbook_overlays,
-// and the recovery of a refused timer leaves out what it cannot use. Such a run is resumed and undone without it, too.
+// A run may have gone without an overlay that its inventory names. An earlier release has ignored certbook_overlays.
+// Such a run is resumed and undone without it, too.
 
 // withOverlaysOf calls a function that loads the documents of an earlier run, and fails unless they are unchanged.
 // If it fails, it gets another try without those overlays of the inventory that the run has not had.

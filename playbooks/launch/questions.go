@@ -17,7 +17,10 @@ func (j *Job) CheckUnattended(plan *engine.Plan) error {
 }
 
 // WarnOfQuestions prints the errors of [Job.CheckUnattended] as warnings. A person may still run such a playbook.
-func (j *Job) WarnOfQuestions(plan *engine.Plan) { j.warn(j.openQuestions(plan).Lines()...) }
+func (j *Job) WarnOfQuestions(plan *engine.Plan) { j.warn(j.OpenQuestions(plan)...) }
+
+// OpenQuestions returns the errors of [Job.CheckUnattended] as lines.
+func (j *Job) OpenQuestions(plan *engine.Plan) []string { return j.openQuestions(plan).Lines() }
 
 // checkQuestions is CheckUnattended if the mode has nobody to ask. A rollout also looks at a cluster in that way.
 func (j *Job) checkQuestions(plan *engine.Plan, m mode) error {

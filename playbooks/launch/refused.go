@@ -2,16 +2,18 @@ package launch
 
 import (
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/status"
+	"certbook/engine"
 	"certbook/engine/history"
-	"certbook/internal/procedure"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema"
 	"certbook/schema/advice"
@@ -19,44 +21,63 @@ import (
 )
 
 // A timer whose documents are refused renews nothing, and may stay like that for months. So it still reports the
-// dates of the certificates, and still recovers a cluster that has expired. Both use as much of the documents as works.
+// dates of the certificates, and still recovers a cluster that has expired. The dates are read with as much of
+// the documents as works. The recovery must have the settings of the site, so it only goes without what is wrong.
 
 // AfterRefusal does what a timer still owes if loading or running its playbook has failed with [ErrInvalid]. It
 // publishes that reason as a failure. The job and the result are those of the recovery, or nil if none was started.
+// Without a job, the error is the reason, with what keeps any recovery from starting.
 func (c *Cluster) AfterRefusal(ctx context.Context, playbook string, reason error, wait time.Duration, ctl Control) (*Job, *Result, error) {
+	recovery, err := c.RecoveryDespiteRefusal(ctx, playbook, ctl.Stop)
+	if err != nil {
+		reason = errors.Join(reason, err)
+	}
 	defer c.publishRefusal(ctx, reason, ctl.Stop)
-	recovery := c.RecoveryDespiteRefusal(ctx, playbook, ctl.Stop)
 	if recovery == nil {
-		return nil, nil, nil
+		return nil, nil, reason
 	}
 	r, err := recovery.Unattended(ctx, wait, ctl)
 	return recovery, r, err
 }
 
+// RecoveryOf returns the playbook with which the timer of a playbook recovers a cluster, or "" if it never does.
+func RecoveryOf(playbook string) string {
+	switch documents.OriginalOf(playbook) {
+	case advice.Renew:
+		return advice.Recover
+	case advice.Recover:
+		return playbook
+	}
+	return ""
+}
+
 // RecoveryDespiteRefusal returns the job that a refused timer of a playbook has to run now, or nil. It looks at the hosts
-// only if auto_recover is set.
-func (c *Cluster) RecoveryDespiteRefusal(ctx context.Context, playbook string, stop <-chan struct{}) *Job {
-	if basedOn := documents.OriginalOf(playbook); basedOn != advice.Renew && basedOn != advice.Recover {
-		return nil
+// only if auto_recover is set. The error says that the recovery cannot use its documents.
+func (c *Cluster) RecoveryDespiteRefusal(ctx context.Context, playbook string, stop <-chan struct{}) (*Job, error) {
+	if playbook = RecoveryOf(playbook); playbook == "" {
+		return nil, nil
 	}
-	recovery, leftOut := c.loadWhatWorks(ctx, advice.Recover)
-	if recovery == nil {
-		return nil
-	}
+	o := c.opt
+	o.IsRefusedTimer, o.Notices = true, io.Discard
+	recovery, err := c.with(o).Load(ctx, playbook)
+	var plan *engine.Plan
 	m := mode{dryRun: true, unattended: true}
-	plan, err := recovery.compile("", m)
-	if err != nil || documents.MastersToRecover(plan) == nil {
-		return nil
+	if err == nil {
+		plan, err = recovery.compile("", m)
+	}
+	if err != nil {
+		mistake, _, _ := strings.Cut(err.Error(), "\n")
+		return nil, display.Errorf("auto_recover has no effect until this is corrected: %s", mistake)
+	}
+	if documents.MastersToRecover(plan) == nil {
+		return nil, nil
 	}
 	look := recovery.dryRunDespiteReset(ctx, plan, m, Control{Stop: stop, Undiagnosed: true})
 	if look.Outcome == Interrupted || !recovery.mayRecover(plan, look.Report) {
-		return nil
+		return nil, nil
 	}
 	recovery.cluster.opt.Notices = c.opt.Notices
-	if len(leftOut) > 0 {
-		recovery.warn(display.Message("the recovery runs without these settings, which it cannot use: %s", display.Names(leftOut, 0)))
-	}
-	return recovery
+	return recovery, nil
 }
 
 // publishRefusal is [Cluster.NotStarted] with the dates of the certificates. Those that cannot be read now are the last
@@ -72,7 +93,7 @@ func (c *Cluster) publishRefusal(ctx context.Context, reason error, stop <-chan 
 
 // readCertificates returns what a check finds, and whether it has read any certificates.
 func (c *Cluster) readCertificates(ctx context.Context, stop <-chan struct{}) (found status.Cluster, hasRead bool) {
-	check, _ := c.loadWhatWorks(ctx, checkPlaybook)
+	check := c.loadWhatWorks(ctx)
 	if check == nil {
 		return found, false
 	}
@@ -95,21 +116,19 @@ func hasDates(h overview.HostCheck) bool {
 	return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.NotAfter != "" })
 }
 
-// setting is a file or a variable that the options or the inventory give a run.
-type setting struct {
-	name string
-	ways []func(*Options) // Each of these adds it to some options. The first is the most complete.
-}
+// setting is a file or a variable that the options or the inventory give a run. Each of its functions adds it to some
+// options. The first is the most complete.
+type setting []func(*Options)
 
-// loadWhatWorks loads a built-in playbook as a repair does, without those settings with which it would be refused.
-// It also returns their names. The job prints nothing, and is nil if not even the inventory alone is accepted.
-func (c *Cluster) loadWhatWorks(ctx context.Context, playbook string) (job *Job, leftOut []string) {
+// loadWhatWorks loads the playbook check as a repair does, without those settings with which it would be refused.
+// The job prints nothing, and is nil if not even the inventory alone is accepted.
+func (c *Cluster) loadWhatWorks(ctx context.Context) (job *Job) {
 	inventory, err := c.Inventory(ctx)
 	if err != nil {
-		return nil, nil
+		return nil
 	}
 	load := func(o Options) *Job {
-		loaded, err := c.with(o).Load(ctx, playbook)
+		loaded, err := c.with(o).Load(ctx, checkPlaybook)
 		if err != nil {
 			return nil
 		}
@@ -119,37 +138,34 @@ func (c *Cluster) loadWhatWorks(ctx context.Context, playbook string) (job *Job,
 		return loaded
 	}
 	o := c.opt
-	o.isRepair, o.Notices = true, io.Discard
-	if playbook == checkPlaybook {
-		o.SignKey = "" // A check writes no log.
-	}
+	o.IsRefusedTimer, o.Notices = true, io.Discard
+	o.SignKey = "" // A check writes no log.
 	if job = load(o); job != nil {
-		return job, nil
+		return job
 	}
 
 	settings := settingsOf(o, inventory)
 	o.SiteOverlays, o.Overlays, o.Vars, o.Set = nil, nil, nil, nil
 	o.leftOutOverlays = pathsOf(inventory.Overlays)
 	job = load(o)
-	for _, s := range settings {
-		leftOut = append(leftOut, s.name)
-		for _, add := range s.ways {
+	for _, ways := range settings {
+		for _, add := range ways {
 			more := o
 			add(&more)
 			if larger := load(more); larger != nil {
-				o, job, leftOut = more, larger, leftOut[:len(leftOut)-1]
+				o, job = more, larger
 				break
 			}
 		}
 	}
-	return job, leftOut
+	return job
 }
 
 // settingsOf returns the settings of a run, in the order of their precedence.
 func settingsOf(o Options, inventory *schema.Inventory) (settings []setting) {
-	add := func(name string, ways ...func(*Options)) { settings = append(settings, setting{name, ways}) }
+	add := func(ways ...func(*Options)) { settings = append(settings, ways) }
 	for _, file := range pathsOf(inventory.Overlays) {
-		add(file, func(o *Options) {
+		add(func(o *Options) {
 			o.leftOutOverlays = slices.DeleteFunc(slices.Clone(o.leftOutOverlays), func(other string) bool { return other == file })
 		})
 	}
@@ -157,16 +173,16 @@ func settingsOf(o Options, inventory *schema.Inventory) (settings []setting) {
 		return func(o *Options) { o.SiteOverlays = append(slices.Clip(o.SiteOverlays), file) }
 	}
 	for _, file := range o.SiteOverlays {
-		add(file, asIfOfInventory(file))
+		add(asIfOfInventory(file))
 	}
 	for _, file := range o.Overlays {
-		add(file, func(o *Options) { o.Overlays = append(slices.Clip(o.Overlays), file) }, asIfOfInventory(file))
+		add(func(o *Options) { o.Overlays = append(slices.Clip(o.Overlays), file) }, asIfOfInventory(file))
 	}
 	for _, file := range o.Vars {
-		add(file, func(o *Options) { o.Vars = append(slices.Clip(o.Vars), file) })
+		add(func(o *Options) { o.Vars = append(slices.Clip(o.Vars), file) })
 	}
 	for _, assignment := range o.Set {
-		add("--set "+procedure.NameIn(assignment), func(o *Options) { o.Set = append(slices.Clip(o.Set), assignment) })
+		add(func(o *Options) { o.Set = append(slices.Clip(o.Set), assignment) })
 	}
 	return settings
 }

@@ -78,7 +78,7 @@ func (c *Cluster) loadUnchanged(ctx context.Context, past *history.Resumption) (
 // optionsToResume returns today's options with the files, variables and hosts of an earlier run.
 func (c *Cluster) optionsToResume(run *history.Run) (Options, error) {
 	options := c.opt
-	options.continuesRun = true
+	options.continuesRun, options.repeatsRun = true, true
 	if options.Rollout == "" { // A run that somebody resumes by hand still belongs to its rollout.
 		options.Fleet = run.Origin.Invocation.Fleet
 		options.Rollout = run.Origin.Invocation.Rollout

@@ -131,7 +131,7 @@ func (c *Cluster) planOf(ctx context.Context, run *history.Run) (*engine.Plan, e
 	if slices.ContainsFunc(in.Set, setflag.IsRedacted) {
 		return nil, errors.New("its log does not have the values of all --set flags")
 	}
-	o.Notices = io.Discard
+	o.Notices, o.repeatsRun = io.Discard, true
 	if err := o.Repeat(run); err != nil {
 		return nil, err
 	}

@@ -16,8 +16,9 @@ import (
 
 const withQuestion = "version: 1\ninsert: [{at: before_run, steps: [{id: ask, action: confirm, with: {message: %s}}]}]"
 
-func TestRefusedTimerRecoversTheClustersThatNeedNoApproval(t *testing.T) {
-	t.Parallel()
+// expiredFleet returns a fleet with the expired clusters c1 and c2 in some waves, and an overlay that a timer refuses.
+func expiredFleet(t *testing.T, waves string) gated {
+	t.Helper()
 	program, err := os.Executable()
 	require.NoError(t, err)
 	g := gated{t, t.TempDir()}
@@ -33,17 +34,54 @@ func TestRefusedTimerRecoversTheClustersThatNeedNoApproval(t *testing.T) {
 	}
 	g.write("fleet.yaml", `version: 1
 clusters: [{name: c1, inventory: %s}, {name: c2, inventory: %s}]
-waves: [{name: first, selector: {name: c1}}, {name: rest, approval: true}]`, boxes[0].Inventory(), boxes[1].Inventory())
+waves: %s`, boxes[0].Inventory(), boxes[1].Inventory(), waves)
 	g.write("ask.yaml", withQuestion, "Go")
+	return g
+}
 
-	timer := clitest.Start(t, "fleet", "run", g.path("fleet.yaml"), "-f", g.path("ask.yaml"), "--set", "auto_recover=true", "--unattended", "--run-dir", g.path("runs"))
-	require.Equal(t, 2, timer.Ends(t))
-	require.Contains(t, timer.Errors.String(), "nobody can answer the question of the step ask")
-	require.Contains(t, timer.Errors.String(), "c1: its certificates had expired, and run ")
+// timer runs the fleet's timer with auto_recover, and returns its errors.
+func (g gated) timer(t *testing.T, code int, flags ...string) string {
+	t.Helper()
+	args := []string{"fleet", "run", g.path("fleet.yaml"), "--set", "auto_recover=true", "--unattended", "--run-dir", g.path("runs")}
+	timer := clitest.Start(t, append(args, flags...)...)
+	require.Equal(t, code, timer.Ends(t), timer.Errors.String())
+	return timer.Errors.String()
+}
+
+func TestRefusedTimerRecoversTheClustersThatNeedNoApproval(t *testing.T) {
+	t.Parallel()
+	g := expiredFleet(t, "[{name: first, selector: {name: c1}}, {name: rest, approval: true}]")
+	said := g.timer(t, 2, "-f", g.path("ask.yaml"), "--metrics", g.path("m.prom"))
+	require.Contains(t, said, "nobody can answer the question of the step ask")
+	require.Contains(t, said, "c1: its certificates had expired, and run ")
+	require.Contains(t, said, "c2: its certificates have expired, but the wave rest needs an approval")
 	for cluster, isValid := range map[string]bool{"c1": true, "c2": false} {
 		pki := g.path(cluster + "/m1/etc/kubernetes/pki")
 		require.Equal(t, isValid, clitest.OpenSSLAccepts(t, pki+"/ca.crt", pki+"/apiserver.crt", 300), cluster)
 	}
+	metrics := nodetest.Text(t, g.path("m.prom"))
+	require.Regexp(t, `cluster_name="c1".*state="(fine|attention)"`, metrics)
+	require.Regexp(t, `cluster_name="c2".*state="urgent"`, metrics)
+	require.Regexp(t, `(?m)^certbook_fleet_start_success\S* 0$`, metrics)
+}
+
+const failsLate = "version: 1\ninsert: [{after: verify, steps: [{id: smoke, action: run-command, with: {argv: ['%s']}}]}]"
+
+func TestRefusedTimerStopsAtTheFirstFailure(t *testing.T) {
+	t.Parallel()
+	g := expiredFleet(t, "[{name: first, selector: {name: c1}, max_failures: 1}, {name: rest}]")
+	g.write("smoke.yaml", failsLate, "false")
+	g.timer(t, 5, "-f", g.path("smoke.yaml"), "-f", g.path("ask.yaml"))
+	require.Empty(t, g.runs("c2"))
+}
+
+func TestRefusedTimerRespectsAHalt(t *testing.T) {
+	t.Parallel()
+	g := expiredFleet(t, "[{name: first, selector: {name: c1}}, {name: rest}]")
+	g.write("smoke.yaml", failsLate, "false")
+	g.timer(t, 5, "-f", g.path("smoke.yaml"))
+	require.Contains(t, g.timer(t, 2, "-f", g.path("ask.yaml")), "c2: its certificates have expired, but the rollout has halted")
+	require.Empty(t, g.runs("c2"))
 }
 
 func TestYesAnswersTheQuestionsOfARollout(t *testing.T) {

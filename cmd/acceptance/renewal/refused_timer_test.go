@@ -39,13 +39,12 @@ func TestRefusedTimerKeepsDatesAndRecovers(t *testing.T) {
 	require.NotContains(t, timer("1", question), "renewed", "auto_recover is not set")
 	require.Contains(t, nodetest.Text(t, sent), "nobody can answer the question of the step ask")
 
-	said := timer("0", question, "--set=misspelled=1",
-		overlay("hook.yaml", `insert: [{at: after_host, steps: [{id: tell, action: print, with: {message: "${steps.unknown.text}"}}]}]`),
-		overlay("settings.yaml", "vars: {auto_recover: true}\nsteps: [{id: unknown, timeout: 1m}]"),
-		overlay("broken.yaml", "vars: ["))
+	settings := overlay("settings.yaml", "vars: {auto_recover: true, renew_befor: 40d}\nsteps: [{id: unknown, timeout: 1m}]")
+	require.Regexp(t, `auto_recover has no effect until this is corrected: \S+/broken.yaml`, timer("1", settings, overlay("broken.yaml", "vars: [")))
+
+	said := timer("0", question, settings, "--set=misspelled=1",
+		overlay("hook.yaml", `insert: [{at: after_host, steps: [{id: tell, action: print, with: {message: "${steps.unknown.text}"}}]}]`))
 	require.Contains(t, said, "33 certificates")
-	require.Regexp(t, `without these settings, which it cannot use: \S+/broken.yaml, --set misspelled`, said)
-	require.Contains(t, said, "not valid YAML")
 	require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m3", "ca.crt"), s.PKI("m3", "apiserver.crt"), 300))
 
 	require.NotContains(t, timer("0", question, "--set=auto_recover=true", "--set=force=true"), "renewed", "the cluster works")

@@ -272,6 +272,7 @@ code is 1 if a cluster is offline or unhealthy, or its run would fail.`,
 			if err := j.open(args); err != nil {
 				return err
 			}
+			j.Compiled = warnOfQuestions(std)
 			if err := j.examine(cmd.Context(), j.playbook, nil); err != nil {
 				return err
 			}

@@ -177,24 +177,25 @@ func (j *fleetJob) prepare(ctx context.Context, args []string, order standalone.
 	}
 	j.HasYes = j.yes && !j.forTimer
 	j.ChecksQuestions = !j.HasYes
-	if err := j.examine(ctx, j.playbook, nil); err != nil {
-		return j.afterRefusal(ctx, err)
+	err = j.examine(ctx, j.playbook, nil)
+	switch {
+	case err == nil:
+		return j.requireCanaries(order.Dismiss)
+	case j.isUnattended() && !errors.Is(err, launch.ErrInterrupted):
+		return j.afterRefusal(ctx, err, order.Dismiss)
+	case !j.forTimer && errors.As(err, new(standalone.QuestionsError)):
+		return withNext(err, display.Message("or answer yes for all clusters, and start the rollout: %s", j.commandWithYes(order)))
 	}
-	return j.requireCanaries(order.Dismiss)
+	return err
 }
 
-// afterRefusal lets a timer whose documents are refused recover its expired clusters, and adds that to the reason.
-func (j *fleetJob) afterRefusal(ctx context.Context, reason error) error {
-	if !j.isUnattended() || errors.Is(reason, launch.ErrInterrupted) {
-		return reason
+// commandWithYes returns the command that was refused, with --yes.
+func (j *fleetJob) commandWithYes(order standalone.Order) command.Line {
+	again := j.repeatCommand().With("--approve", order.Approve...).With("--dismiss", order.Dismiss...)
+	if order.Restart {
+		again = again.Add("--restart")
 	}
-	surviveSIGPIPE()
-	signalled, stop := untilSignal(ctx)
-	defer stop()
-	for _, line := range j.RecoverDespiteRefusal(ctx, j.playbook, signalled.Done()) {
-		reason = errors.Join(reason, errors.New(line))
-	}
-	return reason
+	return again.Add("--yes")
 }
 
 // requireCanaries refuses a rollout that leaves out the canary on which its playbook has failed. As long as that
@@ -338,8 +339,9 @@ func lintFleets(ctx context.Context, std streams, docs documents, args []string)
 		for i := 0; err == nil && i < len(books); i++ {
 			c := standalone.Controller{Runner: fleet.Runner{Fleet: f}, Options: newJob(std, docs, options{}).settings, Forks: 4}
 			unused := map[string]bool{} // Clusters share their overlays.
-			c.Compiled = func(_ string, job *launch.Job, plan *engine.Plan) {
-				job.WarnOfQuestions(plan)
+			warn := warnOfQuestions(std)
+			c.Compiled = func(cluster string, job *launch.Job, plan *engine.Plan) {
+				warn(cluster, job, plan)
 				for _, note := range job.Unused(plan) {
 					unused[note.Line()] = true
 				}
@@ -355,6 +357,20 @@ func lintFleets(ctx context.Context, std streams, docs documents, args []string)
 		fmt.Fprintf(std.out, "%s: ok\n", file)
 	}
 	return nil
+}
+
+// warnOfQuestions returns a function that names the confirm steps for which a rollout is refused. Clusters share their
+// overlays, so it names each step once.
+func warnOfQuestions(std streams) func(cluster string, job *launch.Job, plan *engine.Plan) {
+	isNamed := map[string]bool{}
+	return func(_ string, job *launch.Job, plan *engine.Plan) {
+		for _, line := range job.OpenQuestions(plan) {
+			if !isNamed[line] {
+				fmt.Fprintln(std.err, "warning:", display.Line(line))
+			}
+			isNamed[line] = true
+		}
+	}
 }
 
 // checkFleetTimer is checkTimer for a fleet.

@@ -35,6 +35,7 @@ func fleetTaskCommand(std streams) *cobra.Command {
 			l := newJob(std, docs, opt)
 			l.settings.WhyWait = nil // The fleet holds the advice back itself.
 			l.settings.Fleet, l.settings.RolloutHasYes = request.Fleet, request.HasYes
+			l.settings.IsRefusedTimer = request.IsRefusedTimer
 			_, _ = l.execute(cmd.Context(), false, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
 				out = work.Cluster{
 					Options: l.settings, Control: ctl, Resume: request.Resume,

@@ -60,7 +60,7 @@ func (l job) finishRefused(ctx context.Context, cluster *launch.Cluster, playboo
 		return r, err
 	})
 	if recovery == nil {
-		return refusal
+		return cmp.Or(err, refusal)
 	}
 	if l.Job = recovery; err == nil && r.Report.Run.Plan {
 		err = l.outcome(r)

@@ -26,6 +26,8 @@ type Runner struct {
 	Env     []string // nil for that of this process
 	HasYes  bool     // A person has started the rollout with --yes.
 
+	IsRefusedTimer bool // The tasks are those of a timer whose documents are refused, and which only recovers clusters.
+
 	// SetIsOptional lets a cluster go without a variable of [Cluster].Set that it does not have. A worker needs that,
 	// because it cannot read the overlays of other sites.
 	SetIsOptional bool
@@ -62,6 +64,8 @@ type Request struct {
 	Resume bool   `json:"resume"`
 	Fleet  string `json:"fleet,omitempty"` // its name, for the log
 	HasYes bool   `json:"yes,omitempty"`   // see [Runner]
+
+	IsRefusedTimer bool `json:"refused_timer,omitempty"` // see [Runner]
 
 	FleetID           string   `json:"fleet_id,omitempty"` // see [Storage]
 	FormerInventories []string `json:"former_inventories,omitempty"`
@@ -103,7 +107,7 @@ func (r Runner) once(ctx context.Context, c Cluster, t Task) (Report, error) {
 		optional = c.Set
 	}
 	request, err := json.Marshal(Request{
-		Task: t, Resume: r.Fleet.Resume, Fleet: r.Fleet.Name, HasYes: r.HasYes, Optional: optional,
+		Task: t, Resume: r.Fleet.Resume, Fleet: r.Fleet.Name, HasYes: r.HasYes, IsRefusedTimer: r.IsRefusedTimer, Optional: optional,
 		FleetID: r.Fleet.Storage.ID, FormerInventories: r.Fleet.Storage.Clusters[c.Name].FormerInventories,
 	})
 	if err = errors.Join(err, ctx.Err(), durable.MkdirAll(r.Dir(c.Name), 0o700)); err != nil {

@@ -26,9 +26,10 @@ func (l *Loaded) compiler() engine.Compiler {
 		HasLogged: l.HasLogged,
 		Cache:     l.cache.engineCache(),
 
-		AcceptSlips: l.request.AcceptSlips,
-		IsRepair:    l.isRepair(),
-		HasNoGates:  l.hasNoGates(),
+		AcceptSlips:  l.request.AcceptSlips,
+		AcceptUnused: l.request.AcceptTypos,
+		IsRepair:     l.isRepair(),
+		HasNoGates:   l.hasNoGates(),
 	}
 }
 

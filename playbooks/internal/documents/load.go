@@ -27,6 +27,7 @@ type Request struct {
 	Terse        bool // No notice says how the inventory was understood.
 	Lint         bool // The documents are only examined.
 	AcceptSlips  bool // See [engine.Compiler.AcceptSlips].
+	AcceptTypos  bool // The run goes without the variables and changes whose names are wrong; see typos.go.
 	IsRepair     bool // 'certbook repair' starts the run.
 
 	Cache  *Cache                // may be nil

@@ -62,6 +62,9 @@ func (l *Loaded) narrowOverlays(r Request) {
 		}
 		renewal, _ := l.cache.readPlaybook("renew") // The shipped ones are valid.
 		_, unfit := withFitting(renewal, l.written[:slices.Index(l.written, whole)]).With(whole)
+		if unfit != nil && r.AcceptTypos {
+			l.overlays[i] = allOptional(*whole)
+		}
 		hasNothingElse := len(whole.Vars)+len(whole.ForPlaces(earlier).Insert) == 0 && !l.disablesInsertedStep(whole)
 		if unfit != nil || hasNothingElse && l.BasedOn() != "check" {
 			continue

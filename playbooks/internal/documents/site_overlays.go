@@ -19,7 +19,7 @@ func (l *Loaded) addSiteOverlays(r Request) error {
 	changed := map[string]*schema.Playbook{name: l.Playbook}
 	var written []*schema.Overlay
 	var errs []error
-	if mistakes := l.Inventory.OverlayErrors; l.isRepair() || r.AcceptSlips {
+	if mistakes := l.Inventory.OverlayErrors; l.MustStart() && !l.needsAllSettings() {
 		for _, line := range mistakes.Lines() {
 			r.Notice("warning: " + line)
 		}
@@ -36,6 +36,9 @@ func (l *Loaded) addSiteOverlays(r Request) error {
 		case l.isFor(name, overlay, changed):
 			written = append(written, overlay)
 			l.site = append(l.site, overlay)
+		case l.needsAllSettings() && l.isMistypedRecovery(changed[name], overlay):
+			_, err := changed[name].With(overlay)
+			errs = append(errs, err)
 		default:
 			written = append(written, overlay)
 			part, notice := l.takePart(file, name, changed[name], overlay, l.site)

@@ -116,16 +116,21 @@ func (c *Controller) Examine(ctx context.Context, playbook string, trust func(fi
 	c.playbook = playbook
 	c.assignVariables(ctx, playbook, cache)
 	var turn sync.Mutex
+	haveQuestions := 0
 	compiled := func(cluster string, job *launch.Job, plan *engine.Plan) error {
 		turn.Lock()
 		defer turn.Unlock()
 		if c.Compiled != nil {
 			c.Compiled(cluster, job, plan)
 		}
-		if c.ChecksQuestions {
-			return job.CheckUnattended(plan)
+		if !c.ChecksQuestions {
+			return nil
 		}
-		return nil
+		err := job.CheckUnattended(plan)
+		if err != nil {
+			haveQuestions++
+		}
+		return err
 	}
 	c.each(ctx, c.Fleet.Clusters, func(i int, cluster work.Cluster) {
 		cluster.LintCache = cache
@@ -146,8 +151,18 @@ func (c *Controller) Examine(ctx context.Context, playbook string, trust func(fi
 			owners[key] = cluster
 		}
 	}
-	return errors.Join(twice.Err(), c.joined(errs))
+	err := errors.Join(twice.Err(), c.joined(errs))
+	refused := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+	if haveQuestions > 0 && haveQuestions == len(refused) && twice.Len() == 0 {
+		return QuestionsError{err}
+	}
+	return err
 }
+
+// QuestionsError is an error of [Controller.Examine] that is only about confirm steps, which --yes would answer.
+type QuestionsError struct{ error }
+
+func (e QuestionsError) Unwrap() error { return e.error }
 
 // examine compiles the documents of a cluster, and returns where its masters are.
 func examine(

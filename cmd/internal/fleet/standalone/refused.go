@@ -2,25 +2,76 @@ package standalone
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/work"
+	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
 
-// RecoverDespiteRefusal recovers the expired clusters that allow it, for a timer whose documents are refused. It returns
-// a line for each of them. A wave that needs an approval is left out, as in the timer's rollout.
-func (c *Controller) RecoverDespiteRefusal(ctx context.Context, playbook string, stop <-chan struct{}) []string {
-	needsApproval := func(cluster fleet.Cluster) bool { return c.Fleet.Waves[cluster.Wave].Approval }
-	clusters := slices.DeleteFunc(slices.Clone(c.Fleet.Clusters), needsApproval)
-	lines := make([]string, len(clusters))
-	c.each(ctx, clusters, func(i int, cluster work.Cluster) {
-		cluster.Fleet, cluster.Control.Stop = c.Fleet.Name, stop
-		cluster.Metrics, cluster.Notify, cluster.NotifyErr = "", nil, nil // The fleet reports for all.
-		if line := cluster.RecoverDespiteRefusal(ctx, playbook); line != "" {
-			lines[i] = display.Message("%s: %s", cluster.Name, line)
-		}
+// A timer whose documents are refused rolls the recovery out to its expired clusters. That is a rollout like any other,
+// with waves, health checks and halts. This file decides which clusters it has.
+
+// DespiteRefusal returns a controller that goes without what is wrong in the documents, as far as that is safe.
+func (c *Controller) DespiteRefusal() *Controller {
+	lenient, clusters := *c, *c.Fleet
+	lenient.Fleet, lenient.IsRefusedTimer, lenient.Options.IsRefusedTimer = &clusters, true, true
+	return &lenient
+}
+
+// LimitToExpired keeps the clusters that a refused timer of a playbook may recover. The error says what keeps it from
+// recovering others.
+func (c *Controller) LimitToExpired(ctx context.Context, playbook string) error {
+	isHalted, haltErr := c.isHalted(playbook)
+	isExpired, errs := make([]bool, len(c.Fleet.Clusters)), make([]error, len(c.Fleet.Clusters))
+	c.each(ctx, c.Fleet.Clusters, func(i int, cluster work.Cluster) {
+		cluster.Terse = true
+		isExpired[i], errs[i] = cluster.NeedsRecovery(ctx, playbook)
 	})
-	return slices.DeleteFunc(lines, func(line string) bool { return line == "" })
+	err := errors.Join(haltErr, c.joined(errs))
+
+	firstApproval := slices.IndexFunc(c.Fleet.Waves, func(w fleet.Wave) bool { return w.Approval })
+	var expired []fleet.Cluster
+	for i, cluster := range c.Fleet.Clusters {
+		switch {
+		case !isExpired[i], haltErr != nil:
+		case isHalted:
+			err = errors.Join(err, display.Errorf("%s: its certificates have expired, but the rollout has halted", cluster.Name))
+		case firstApproval >= 0 && cluster.Wave >= firstApproval:
+			err = errors.Join(err, display.Errorf("%s: its certificates have expired, but the wave %s needs an approval",
+				cluster.Name, c.Fleet.Waves[firstApproval].Name))
+		default:
+			expired = append(expired, cluster)
+		}
+	}
+	c.Fleet.Clusters, c.Limited = expired, true
+	return err
+}
+
+// isHalted reports whether the rollout of a playbook waits for a cluster on which it has failed. A refused timer
+// cannot give that cluster another try.
+func (c *Controller) isHalted(playbook string) (bool, error) {
+	if launch.RecoveryOf(playbook) == playbook { // The recovery is that try.
+		return false, nil
+	}
+	canaries, err := c.LeftOutCanaries(playbook)
+	if err != nil || len(canaries) > 0 {
+		return true, err
+	}
+	last, err := c.lastRollout() // It may have had other overlays or variables.
+	if err != nil {
+		return true, err
+	}
+	if last == nil || last.Rollout.Playbook != StoredName(playbook) {
+		file, unreadable := c.rolloutFile(playbook)
+		if unreadable != nil { // No rollout has begun with these documents.
+			return false, nil
+		}
+		if last, err = readRollout(file); err != nil {
+			return true, err
+		}
+	}
+	return last != nil && last.Rollout.HaltedBy() >= 0, nil
 }

@@ -11,15 +11,17 @@ import (
 
 // A rollout whose documents are refused still recovers an expired cluster, as that cluster's own timer would.
 
-// RecoverDespiteRefusal is for a rollout that cannot begin. It returns a line about the recovery, or "" if the cluster
-// needs none, or does not allow it.
-func (c Cluster) RecoverDespiteRefusal(ctx context.Context, playbook string) string {
-	lock, err := c.lock(ctx)
-	if err != nil {
-		return "" // A recovery could not write its log either.
-	}
-	defer lock.Close()
-	return c.recoverDespiteRefusal(ctx, playbook)
+// NeedsRecovery reports whether the cluster has expired, and a refused timer of a playbook may recover it. The error
+// says that the recovery cannot use its documents.
+func (c Cluster) NeedsRecovery(ctx context.Context, playbook string) (bool, error) {
+	job, err := c.recovery(ctx, playbook)
+	return job != nil, err
+}
+
+func (c Cluster) recovery(ctx context.Context, playbook string) (*launch.Job, error) {
+	return c.loadWithOwnExchange(func(o launch.Options) (*launch.Job, error) {
+		return launch.New(o).RecoveryDespiteRefusal(ctx, playbook, c.Control.Stop)
+	})
 }
 
 // refused returns the report of a run whose documents cannot be loaded.
@@ -35,17 +37,14 @@ func (c Cluster) refused(ctx context.Context, playbook string, reason error) fle
 }
 
 func (c Cluster) recoverDespiteRefusal(ctx context.Context, playbook string) string {
-	job, err := c.loadWithOwnExchange(func(o launch.Options) (*launch.Job, error) {
-		return launch.New(o).RecoveryDespiteRefusal(ctx, playbook, c.Control.Stop), nil
-	})
-	if job == nil && err == nil {
+	job, err := c.recovery(ctx, playbook)
+	if err != nil {
+		return failure(err).Reason
+	}
+	if job == nil {
 		return ""
 	}
-	var r *launch.Result
-	if err == nil {
-		r, err = job.Unattended(ctx, 0, c.Control)
-	}
-	out := concluded(r, err)
+	out := concluded(job.Unattended(ctx, 0, c.Control))
 	if out.Outcome != fleet.Changed {
 		return display.Message("its certificates have expired, and the recovery has not succeeded: %s", out.Reason)
 	}

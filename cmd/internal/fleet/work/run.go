@@ -84,6 +84,10 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 		return failure(err)
 	case left != nil && left.open:
 		return c.manual(left)
+	case c.IsRefusedTimer: // Somebody may have recovered the cluster while it has waited for its turn.
+		if isNeeded, _ := c.NeedsRecovery(ctx, playbook); !isNeeded { // Load has accepted the documents.
+			return fleet.Report{Result: fleet.Result{Outcome: fleet.NotDue}}
+		}
 	case rec.Task.Expect != "":
 		if now := c.plan(ctx, playbook); now.Plan != rec.Task.Expect {
 			return now
