@@ -21,6 +21,8 @@ type fakeChange struct {
 	soakEnds time.Time
 	undone   bool
 	proof    string // "", "pending", "failed", "passed" or "dismissed"
+
+	recovered bool // It was dismissed, and its rollout has found the cluster healthy since.
 }
 
 func (ch *fakeChange) unproven() bool {
@@ -174,6 +176,9 @@ func (c *controller) verify(cluster *fakeCluster, t Task) Outcome {
 		if t.BeforeSoak && outcome == Healthy && ch.task.Rollout == t.Rollout {
 			continue
 		}
+		if ch.proof == "dismissed" && ch.task.Rollout == t.Rollout {
+			ch.recovered = outcome == Healthy
+		}
 		if ch.unproven() {
 			c.require(ch.task.Rollout == t.Rollout || ch.proof == "failed" || !c.now.Before(ch.soakEnds), "a soak was cut short")
 			ch.proof = proof
@@ -196,6 +201,7 @@ func (c *controller) checkRun(t Task) {
 		}
 		counted := map[Budget]bool{}
 		for _, ch := range cluster.changes {
+			proven = proven || ch.recovered && !ch.undone && ch.task.Rollout == t.Rollout
 			if ch.unproven() && ch.proof == "failed" && !counted[ch.task.Budget] {
 				counted[ch.task.Budget] = true
 				failed[ch.task.Budget]++
