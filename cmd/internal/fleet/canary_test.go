@@ -124,3 +124,38 @@ func TestSoakThatAClusterWillNotSurvive(t *testing.T) {
 	}
 	assert.True(t, w.StarvesInSoak(d))
 }
+
+func TestHaltedRolloutLooksAgainAtTheClustersThatWait(t *testing.T) {
+	for step, outcome := range map[string]Outcome{"run": Failed, "verify": Unhealthy} {
+		w := newWorld([]Wave{{}, {}}, "dev", "renewed waiting")
+		w.answers[step+" dev"] = []Outcome{outcome}
+		phase, _ := w.drive()
+		assert.Equal(t, Halted, phase)
+
+		w.answers["look renewed"] = []Outcome{NotDue}
+		w.days = map[string]int{"dev": 20, "renewed": 365, "waiting": 9}
+		w.again()
+		phase, log := w.drive()
+		assert.Equal(t, Halted, phase)
+		assert.NotRegexp(t, "renewed|waiting", log)
+		assert.Equal(t, NotDue, w.Members[1].Outcome)
+		assert.Equal(t, epoch.AddDate(0, 0, 9), w.Members[2].Expires)
+
+		delete(w.answers, step+" dev")
+		w.again()
+		phase, log = w.drive()
+		assert.Equal(t, Complete, phase)
+		assert.Contains(t, log, "verify dev, run waiting")
+	}
+}
+
+func TestClusterThatExpiresInAHaltDoesNotPreventAnotherTry(t *testing.T) {
+	w := newWorld([]Wave{{}, {}}, "dev", "failed expired")
+	w.days = map[string]int{"failed": 1, "expired": 2}
+	w.answers["run failed"] = []Outcome{Failed, Changed}
+	w.expect(t, Halted, "run dev, verify dev, run failed")
+
+	w.unhealthy, w.days["expired"] = "expired", -1
+	w.again()
+	w.expect(t, Complete, "run failed, verify failed, run expired, verify expired")
+}

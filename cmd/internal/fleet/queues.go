@@ -52,7 +52,12 @@ func (r *Rollout) index() *queues {
 	}
 	urgent := queue{compare: func(a, b int) int {
 		x, y := &r.Members[a], &r.Members[b]
-		return cmp.Or(one(y.goesFirst())-one(x.goesFirst()), one(x.Expires.IsZero())-one(y.Expires.IsZero()), x.Expires.Compare(y.Expires))
+		return cmp.Or(
+			one(y.goesFirst())-one(x.goesFirst()),
+			one(r.goesOnInHalt(*y))-one(r.goesOnInHalt(*x)),
+			one(x.Expires.IsZero())-one(y.Expires.IsZero()),
+			x.Expires.Compare(y.Expires),
+		)
 	}}
 	q := &queues{byName: map[string]int{}, bySite: map[string][]int{}, looks: urgent, waves: make([]waveQueue, len(r.Waves))}
 	q.harmed = map[Budget]int{}
@@ -93,7 +98,7 @@ func (r *Rollout) count(m Member, n int) {
 	q, wave := r.queues, &r.queues.waves[m.Wave]
 	q.running += n * one(m.Running)
 	q.looking += n * one(m.Running && m.Step != Run)
-	q.unseen += n * one(m.Step == Look && m.Tries == 0)
+	q.unseen += n * one(m.isUnseen())
 	q.ahead += n * one(m.Step == Look || m.Step == Run)
 	q.unproven += n * one(m.IsChanging() || m.Step == Verify)
 	q.healthy += n * one(m.Outcome == Healthy && m.Health != Unhealthy)

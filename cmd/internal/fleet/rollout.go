@@ -10,6 +10,8 @@ import (
 const (
 	versionWithRechecks = 2 // The rule of health.go applies.
 	versionWithNewLooks = 3 // When it continues, it looks again at the clusters that others have held up.
+
+	versionWithLooksInHalts = 4 // It does that during a halt, too.
 )
 
 // Rollout is the state of one playbook on its way through a fleet. Only its methods may change it.
@@ -108,13 +110,22 @@ func (m Member) goesFirst() bool {
 	return m.Failed || m.Inherited || m.JustChanged || m.Step == Recheck || m.awaitsRepair()
 }
 
+// isUnseen reports whether the cluster waits for its first look since the rollout has begun or continued.
+func (m Member) isUnseen() bool { return m.Step == Look && m.Tries == 0 }
+
+// goesOnInHalt reports whether a halt lets the cluster's next task start: a look, or another try after a failure.
+// Such a cluster must not stand in a queue behind one that the halt stops.
+func (r *Rollout) goesOnInHalt(m Member) bool {
+	return r.Version >= versionWithLooksInHalts && (m.isUnseen() || m.Failed)
+}
+
 func (m Member) isAt(site string) bool {
 	return site == AllSites || cmp.Or(m.Site, DefaultSite) == site
 }
 
 // Rollout returns a rollout in which nothing has happened yet.
 func (f *Fleet) Rollout(id, playbook string, now time.Time) *Rollout {
-	r := &Rollout{Version: versionWithNewLooks, ID: id, Fleet: f.Name, Playbook: playbook, Started: now, Policy: f.Policy, Looks: 10}
+	r := &Rollout{Version: versionWithLooksInHalts, ID: id, Fleet: f.Name, Playbook: playbook, Started: now, Policy: f.Policy, Looks: 10}
 	for _, c := range f.Clusters {
 		m := Member{Name: c.Name, Wave: c.Wave, Step: Look}
 		if c.Site != DefaultSite {
@@ -188,13 +199,13 @@ func (r *Rollout) Next(now time.Time) Decision {
 }
 
 // startLooks starts the tasks that change nothing. A halted rollout only verifies the clusters that decide
-// about the halt, and looks at those that it has never seen, so that it can say what expires first.
+// about the halt, and looks at those that wait, so that it can say what expires first.
 func (r *Rollout) startLooks(halted bool) (tasks []Task) {
 	q := r.queues
 	for q.looks.Len() > 0 && q.looking < r.Looks {
 		m := r.Members[q.looks.first()]
 		neverSeen := m.Tasks == 0 && r.Version > 0
-		if halted && !m.goesFirst() && !neverSeen {
+		if halted && !m.goesFirst() && !neverSeen && !r.goesOnInHalt(m) {
 			break
 		}
 		tasks = append(tasks, r.start(q.looks.take(), false))
