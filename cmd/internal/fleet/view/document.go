@@ -66,6 +66,8 @@ type FleetRollout struct {
 	Unproven  []string `json:"unproven,omitempty" examples:"[[dev]]" doc:"the clusters that have halted it because they are not healthy"`
 	NextStage string   `json:"next_stage,omitempty" doc:"in the waiting phase: the stage that a key rotation is waiting for"`
 
+	firstFailed string // It is "" unless the rollout has halted.
+
 	halt *canaryHalt // It is nil unless the rollout has halted at its canary.
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"certbook/cmd/internal/fleet"
+	"certbook/schema/advice"
 
 	"github.com/stretchr/testify/require"
 )
@@ -39,4 +40,30 @@ func TestNoFixLeadsPastAFailedCanary(t *testing.T) {
 	passed := fleet.Member{Name: "dev", Changed: true, Result: fleet.Result{Outcome: fleet.Healthy}}
 	later := adviceAfter(passed, fleet.Member{Name: "damaged", Wave: 1, Failed: true})
 	require.Equal(t, []string{"to fix that: --limit dev,prod"}, later["prod"])
+}
+
+// commands are those of a cluster without flags.
+type commands struct{}
+
+func (commands) Check() advice.Advice { return advice.Run("check") }
+func (commands) Renew() advice.Advice { return advice.Run(advice.Renew) }
+
+func TestMessageOfAHaltHasTheCanaryAndTheClusterThatExpiresFirst(t *testing.T) {
+	r := &fleet.Rollout{Members: []fleet.Member{
+		{Name: "dev", Failed: true},
+		{Name: "first", Wave: 1, Step: fleet.Run, Result: fleet.Result{Expires: now.AddDate(0, 0, 5)}},
+	}}
+	r.Waves = []fleet.Wave{{Name: "canary"}, {Name: "rest"}}
+	plan := strings.Repeat("renew everything, ", 20)
+	d := &FleetDocument{Fleet: "stores", Command: Run, Time: now, Rollout: Summary(r, fleet.Halted, now, "certbook fleet run"), Clusters: []FleetCluster{
+		{Name: "dev", State: "failed", Reason: "the smoke test has failed, " + plan, Run: "1"},
+		{Name: "first", State: "due", Reason: plan, LastDays: true, Expires: now.AddDate(0, 0, 5), Alone: commands{}},
+		{Name: "second", State: "due", Reason: plan, LastDays: true, Expires: now.AddDate(0, 0, 9), Alone: commands{}},
+	}}
+	d.FailInLastDays()
+	text := d.Message("id", 0).Text
+	require.Contains(t, text, "dev: the smoke test has failed")
+	require.Contains(t, text, "certbook report")
+	require.Contains(t, text, "to renew it alone: certbook run")
+	require.Empty(t, d.Clusters[2].Next)
 }

@@ -150,10 +150,12 @@ func (d *FleetDocument) FailInLastDays() {
 		if !c.LastDays || c.level() >= failed {
 			continue
 		}
+		isDue := c.State == string(fleet.Due) || c.State == Unapproved
+		expiresFirstInHalt := isDue && d.phase() == fleet.Halted && d.Rollout.FirstLeft == c.Name
 		c.State, c.Urgent = string(fleet.Urgent), true
 		c.Reason = strings.TrimSpace(display.Message("certificates in use have less than %s left", display.Duration(kube.LastDays)) + "\n" + c.Reason)
-		if c.Alone == nil && c.Next == nil {
-			c.Next = []string{display.Message("renew it alone at its site, with the playbook, overlays and variables of the rollout")}
+		if c.Next == nil && (c.Alone == nil || expiresFirstInHalt) {
+			c.Next = []string{c.separateRenewal()}
 		}
 	}
 }

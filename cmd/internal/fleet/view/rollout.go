@@ -22,6 +22,9 @@ func Summary(r *fleet.Rollout, phase fleet.Phase, until time.Time, command strin
 	}
 	if w := r.HaltedBy(); w >= 0 {
 		out.Wave = r.Waves[w].Name
+		if i := slices.IndexFunc(r.Members, func(m fleet.Member) bool { return m.Failed }); i >= 0 {
+			out.firstFailed = r.Members[i].Name
+		}
 	}
 	for _, m := range r.Harmed() {
 		out.Wave = m.Budget.Wave
@@ -90,14 +93,18 @@ func (d *FleetDocument) ShowOutlook(o fleet.Outlook) {
 			warning += "\n" + c.Reason
 		}
 		c.State, c.Reason = string(fleet.Urgent), warning
-		c.Next = []string{display.Message("renew it alone at its site, with the playbook, overlays and variables of the rollout")}
-		if c.Alone == nil {
-			continue
-		}
+		c.Next = []string{c.separateRenewal()}
+	}
+}
+
+// separateRenewal returns the advice for a cluster that cannot wait for the rollout.
+func (c FleetCluster) separateRenewal() string {
+	if c.Alone != nil {
 		if renewal := c.Alone.Renew(); renewal.HasCommand() {
-			c.Next = []string{display.Message("to renew it alone: %s", renewal.String())}
+			return display.Message("to renew it alone: %s", renewal.String())
 		}
 	}
+	return display.Message("renew it alone at its site, with the playbook, overlays and variables of the rollout")
 }
 
 // ShowRollout adds the last rollout to the result of a check. The metrics of a check replace those of a rollout, and

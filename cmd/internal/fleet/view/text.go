@@ -205,7 +205,7 @@ func (d *FleetDocument) notes(s report.Style, all bool, room int) (text string, 
 		for _, advice := range group[0].advice() {
 			note += "  " + display.Line(s.Text(advice)) + "\n"
 		}
-		holdsOthersUp := d.WaitsFor != nil && slices.Contains(names(group), d.WaitsFor[0])
+		holdsOthersUp := slices.Contains(names(group), d.firstObstacle())
 		if room -= rows(note, s); room < 0 && i > 0 && !all && !holdsOthersUp {
 			cut = true
 		} else {
@@ -213,6 +213,17 @@ func (d *FleetDocument) notes(s report.Style, all bool, room int) (text string, 
 		}
 	}
 	return text, cut
+}
+
+// firstObstacle returns the first cluster for which the others wait, or "".
+func (d *FleetDocument) firstObstacle() string {
+	switch {
+	case d.WaitsFor != nil:
+		return d.WaitsFor[0]
+	case d.phase() == fleet.Halted:
+		return d.Rollout.firstFailed
+	}
+	return ""
 }
 
 // conclusion says where the rollout stands, and what is at stake.
