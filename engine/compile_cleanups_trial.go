@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"certbook/engine/internal/resume"
 	"certbook/engine/language"
 	"certbook/schema"
 
@@ -24,10 +25,13 @@ type skipTrial struct {
 	onOwnHost   map[string]bool            // On these hosts, the cleanup may run after the source was skipped there.
 	onOtherHost map[string]bool            // On these hosts, a cleanup of another host may find it skipped.
 	despiteStep map[string]map[string]bool // This is like onOwnHost, for other steps by their IDs.
+
+	knownToRun map[resume.StepKey]bool // It has the answers of mayRun, which a chain of conditions asks very often.
 }
 
 func (b *builder) newSkipTrial(steps []stepInPlay, at int, cleanup stepInPlay) *skipTrial {
 	t := &skipTrial{b: b, steps: steps, at: at, source: steps[at], despiteStep: map[string]map[string]bool{}}
+	t.knownToRun = map[resume.StepKey]bool{}
 	t.onOwnHost = b.hostsThatMaySkip(steps[:at+1], cleanup, true)
 	if slices.ContainsFunc(cleanup.guardedArguments(), func(e *language.Expression) bool { return e.Remote }) {
 		t.onOtherHost = b.hostsThatMaySkip(steps[:at+1], cleanup, false)
@@ -106,6 +110,10 @@ func (t *skipTrial) mayRun(step stepInPlay, host string) bool {
 	if when == nil {
 		return true
 	}
+	key := resume.StepKey{Host: host, Step: step.ID}
+	if answer, isKnown := t.knownToRun[key]; isKnown {
+		return answer
+	}
 	env := t.values(when, step, host, func(id, onHost string) map[string]any {
 		if onHost != host {
 			return t.unknownResult(id, onHost)
@@ -116,7 +124,8 @@ func (t *skipTrial) mayRun(step stepInPlay, host string) bool {
 	if !step.play.vars[host].hasValuesFor(when) {
 		env["vars"] = nil
 	}
-	return when.MayHold(env)
+	t.knownToRun[key] = when.MayHold(env)
+	return t.knownToRun[key]
 }
 
 // resultBefore returns what a reader knows about another step of its host. So an uncordon that only follows a drain

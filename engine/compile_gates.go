@@ -6,6 +6,7 @@ import (
 
 	"certbook/schema"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // A gate is a step that can say "not yet", such as a maintenance window or a question. This file decides what each
@@ -141,7 +142,8 @@ func (b *builder) checkCleanupsBehindGates() {
 				continue
 			}
 			earlier := b.plan.actionsBefore(i, j)
-			gate.followsWork = slices.ContainsFunc(earlier, func(step stepInPlay) bool { return !step.isLookup })
+			mayBeWork := func(step stepInPlay) bool { return !step.isLookup || !step.play.hasOnlyGates() }
+			gate.followsWork = slices.ContainsFunc(earlier, mayBeWork)
 			command, cleanup := b.plan.stepWithCleanup(earlier, i)
 			if cleanup == "" || play.hasOnlyGates() {
 				continue
@@ -186,10 +188,10 @@ func (p *Plan) stepWithCleanup(earlier []stepInPlay, playOfGate int) (id, cleanu
 			switch {
 			case !later.isUsersAction():
 				return false
-			case seemsToBeLookup: // It may still be a drain. That is harmless, and so is its cleanup.
-				return !later.changesSomeHost()
+			case seemsToBeLookup: // It may still be a drain, whose cleanup is a command too.
+				return later.isCommand()
 			}
-			return step.isCommand() || later.namesTargetOf(step.PlannedStep)
+			return step.isCommand() || later.takesBackFileOf(step.PlannedStep)
 		}
 		for _, later := range p.Plays[playOfGate+1:] {
 			if slices.ContainsFunc(later.Steps, mayCleanUp) && shareHost(*step.play, *own, later) {
@@ -200,20 +202,21 @@ func (p *Plan) stepWithCleanup(earlier []stepInPlay, playOfGate int) (id, cleanu
 	return "", ""
 }
 
-// namesTargetOf reports whether the arguments of the step have the file that another one writes, such as a flag that
+// takesBackFileOf reports whether the step writes or removes the file that another one has written, such as a flag that
 // takes a node out of a load balancer.
-func (s *PlannedStep) namesTargetOf(writer *PlannedStep) bool {
+func (s *PlannedStep) takesBackFileOf(writer *PlannedStep) bool {
 	dest := writer.written.With["dest"]
 	if dest.Node == nil || dest.Node.Value == "" || writer.spec.CheckFiles == nil {
 		return false
 	}
-	for name, value := range s.written.With {
-		if (name == "dest" || s.isCommand()) && strings.Contains(value.String(), dest.Node.Value) {
-			return true
-		}
+	if other := s.written.With["dest"]; other.Node != nil {
+		return other.Node.Value == dest.Node.Value
 	}
-	return false
+	argv := s.written.With["argv"]
+	return argv.Node != nil && removal().MatchString(argv.String()) && strings.Contains(argv.String(), dest.Node.Value)
 }
+
+var removal = lazy.Regexp(`\b(rm|unlink)\b`)
 
 // shareHost reports whether some host is in each of the plays.
 func shareHost(plays ...PlannedPlay) bool {

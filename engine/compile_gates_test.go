@@ -64,8 +64,9 @@ func TestGateBetweenACommandAndALaterPlay(t *testing.T) {
 		"it comes after the gate":          {playsOnM2("steps: ["+closedOnM2+", "+drainStep+"]", cleans), false, ""},
 		"the gate has a play of its own":   {playsOnM2(drains, "steps: ["+closedOnM2+"]", "steps: ["+changeOfA+"]"), false, "m2 say drain"},
 		"the cleanup is in finally":        {playsOnM2(drains, guarded, "steps: [{id: look, action: look}], finally: ["+undrainStep+"]"), false, "m2 say drain, m2 say undrain"},
-		"only the gate reads the command":  {playsOnM2("steps: ["+lookup+", "+changeOfA+"]", "steps: [{id: b, action: set, with: {key: b}}]"), false, "m2 say drain"},
+		"only the gate reads the command":  {playsOnM2("steps: ["+lookup+", "+changeOfA+"]", "steps: [{id: b, action: put, with: {key: b}}]"), false, "m2 say drain"},
 		"that may be a drain all the same": {playsOnM2("steps: ["+lookup+", "+changeOfA+"]", cleans), true, "m2 say drain, m2 say undrain"},
+		"so finally follows it":            {playsOnM2("steps: ["+lookup+", "+changeOfA+"]", "steps: [{id: look, action: look}], finally: ["+undrainStep+"]"), false, "m2 say drain, m2 say undrain"},
 		"finally follows a change":         {playsOnM2("steps: [{id: b, action: set, with: {key: b}}]", guarded, "steps: [{id: look, action: look}], finally: ["+undrainStep+"]"), false, "m2 set b, m2 say undrain"},
 		"it is for another host":           {strings.Replace(playsOnM2(drains, guarded, cleans), "hosts: m2", "hosts: m1", 1), false, "m1 say drain"},
 	} {
@@ -188,6 +189,18 @@ func TestResumeInAFreezeFinishesOnlyTheHostsThatWereBegun(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestResumeInAFreezeRunsACleanupOnAnotherHost(t *testing.T) {
+	t.Parallel()
+	plays := playsOnM2("steps: ["+drainStep+", "+changeOfA+"]") + "- {name: balancer, hosts: m3, steps: [{id: look, action: look}], finally: [" + undrainStep + "]}"
+	frozen, err := compilerWithOverlay(t, plays, freezeOfSite).Compile()
+	require.NoError(t, err)
+	for w, past := range killedAtEachEvent(t, compile(t, plays)) {
+		wasDrained := slices.ContainsFunc(w.events, func(e engine.Event) bool { return e.Kind == engine.StepIntent })
+		w.runner().Run(t.Context(), frozen.Remaining(past), engine.Origin{})
+		require.Equal(t, wasDrained, strings.Contains(w.did(), "m3 say undrain"), w.did())
 	}
 }
 

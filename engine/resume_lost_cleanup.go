@@ -30,7 +30,11 @@ func (s *stepRun) skipForLostCleanup(ctx context.Context) {
 		return
 	}
 	reason := display.Message("the cleanup %s could not follow it", strings.Join(s.plan.cleanupsAtRisk(), ", "))
-	s.end(StatusSkipped, Event{Kind: StepSkipped, Message: reason}, Result{})
+	var res Result
+	if !s.isAtIdlePlace() {
+		res.Warnings = []string{display.Message("the hook %s is left out: %s", s.step.ID, reason)}
+	}
+	s.end(StatusSkipped, Event{Kind: StepSkipped, Message: reason}, res)
 }
 
 // missedCleanup is the action that names a lost cleanup, and so the code of its finding.

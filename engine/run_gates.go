@@ -57,8 +57,9 @@ func (s *stepRun) heldBack() (reason string, steps guarded) {
 
 // reasonOfHooks returns why a closed gate at a hook point keeps the step from running, or "".
 func (s *stepRun) reasonOfHooks() string {
-	if s.places.isHeldFromStart && !s.play.isImplied { // Not even finally has anything to clean up on a host that was not begun.
-		if s.step.placed != nil && s.inFinally() || s.step.readsDates || s.hasBegunHost(s.h.name) {
+	if s.places.isHeldFromStart && !s.play.isImplied { // Not even finally has anything to clean up, unless a host was begun.
+		mayCleanUp := s.inFinally() && (s.step.placed != nil || s.places.closed != "") // That may be for another host.
+		if mayCleanUp || s.step.readsDates || s.hasBegunHost(s.h.name) {
 			return ""
 		}
 		return cmp.Or(s.places.postponed, s.places.closed)

@@ -156,6 +156,7 @@ plays:
 		{onM1 + ", {id: a, action: put, when: not steps.x.skipped, with: {key: a}}", "when: steps.a.changed or steps.a.failed, " + reads, false},
 		{onM1 + drainIf(`trim(steps.x.have) != "true"`), "when: steps.a.changed, " + reads, true},
 		{onM1 + drainIf(`trim(steps.x.have) == "true"`), "when: steps.a.changed, " + reads, false},
+		{onM1 + drainIf(`steps.x.have != ""`), `when: 'run.failed ? !steps.x.skipped : steps.a.changed', ` + reads, false},
 		{onM1 + drainIf(`steps.x.have != ""`), `when: 'steps.a.status in ["changed", "failed"]', ` + reads, false},
 		{onM1 + drainIf(`steps.x.have != ""`), "when: steps.a.changed || run.failed, " + reads, true},
 		{onM1 + drainIf(`host.name == "m1"`), "when: steps.a.changed, " + reads, false},

@@ -20,6 +20,8 @@ func (e *Expression) mayBe(value bool, node ast.Node, env map[string]any) bool {
 		if n.Operator == "!" || n.Operator == "not" {
 			return e.mayBe(!value, n.Node, env)
 		}
+	case *ast.ConditionalNode:
+		return e.mayBe(true, n.Cond, env) && e.mayBe(value, n.Exp1, env) || e.mayBe(false, n.Cond, env) && e.mayBe(value, n.Exp2, env)
 	case *ast.BinaryNode:
 		isAnd, isOr := n.Operator == "&&" || n.Operator == "and", n.Operator == "||" || n.Operator == "or"
 		if isAnd && value || isOr && !value {

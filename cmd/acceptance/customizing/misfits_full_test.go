@@ -92,7 +92,9 @@ insert:
 	const refusal = "the cleanup uncordon cannot follow the hooks at before_host"
 	require.Contains(t, s.Exits(t, 2, "certbook", "run", "restore-ca", "-i", s.Inventory, "-f", s.Site, "--yes"), refusal)
 
-	require.Contains(t, s.Exits(t, 0, "certbook", "repair", "-i", s.Inventory, "-f", s.Site, "--yes", "--set", "renew_before=1d"), refusal)
+	repair := s.Exits(t, 0, "certbook", "repair", "-i", s.Inventory, "-f", s.Site, "--yes", "--set", "renew_before=1d")
+	require.Contains(t, repair, refusal)
+	require.Contains(t, repair, "drain is left out")
 	require.FileExists(t, s.Dir+"/m2/etc/kubernetes/pki/front-proxy-ca.crt")
 	require.NoFileExists(t, s.Dir+"/m2/srv/drained")
 }
