@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions"
@@ -24,7 +25,7 @@ func (j *Job) checkAfterRun(ctx context.Context, r *Result, m mode, ctl Control)
 	if !j.needsCheck(r, m) {
 		return nil
 	}
-	return j.checkCluster(ctx, r, m, ctl)
+	return j.checkCluster(ctx, r, m, ctl, j.Scope().Without) // The masters that the run has left out may be the reason.
 }
 
 // checkAfterSiteSteps checks the cluster if a timer's run has taken a step of the site, which may have restarted processes
@@ -39,7 +40,7 @@ func (j *Job) checkAfterSiteSteps(ctx context.Context, r *Result, m mode, ctl Co
 	if r.check != nil {
 		return r.check
 	}
-	return j.checkCluster(ctx, r, m, Control{Stop: ctl.Stop})
+	return j.checkCluster(ctx, r, m, Control{Stop: ctl.Stop}, j.cluster.opt.Limit)
 }
 
 // hasDates reports whether the run has read the certificates of a host.
@@ -47,8 +48,8 @@ func (r *Result) hasDates() bool {
 	return slices.ContainsFunc(overview.New(r.Report, time.Now()).Hosts, func(h overview.HostCheck) bool { return h.Expiry != nil })
 }
 
-// checkCluster checks the cluster after a run or a plan, and returns the report or nil.
-func (j *Job) checkCluster(ctx context.Context, r *Result, m mode, ctl Control) *engine.Report {
+// checkCluster checks the hosts within a limit after a run or a plan, and returns the report or nil.
+func (j *Job) checkCluster(ctx context.Context, r *Result, m mode, ctl Control, limit string) *engine.Report {
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	go func() { // The first Ctrl-C is enough, because a check changes nothing.
@@ -62,7 +63,7 @@ func (j *Job) checkCluster(ctx context.Context, r *Result, m mode, ctl Control) 
 	defer cancel()
 
 	o := j.options(m)
-	o.Limit = j.Scope().Without // The masters that the run has left out may be the reason.
+	o.Limit = limit
 	check, err := j.loadAdvised(limited, advice.Check(), o)
 	if err != nil {
 		return nil
@@ -95,22 +96,21 @@ func (j *Job) needsCheck(r *Result, m mode) bool {
 	if r.Err != nil && failure.NeedsCheck() {
 		return true
 	}
-	if m.unattended && j.holdsRenewalWithoutDates(r) { // The timer has to fail in their last days.
-		return true
-	}
 	isLastResult := !m.dryRun || m.unattended && r.Outcome != Due
 	writesMetrics := j.cluster.opt.Metrics != "" && isLastResult && !j.skipsStatus
 	continuesRun := r.Origin.Undoes+r.Origin.Resumes != "" && !m.dryRun // It only verifies the hosts that it changes.
 	return (writesMetrics || continuesRun) && j.lacksKnownMaster(r)
 }
 
-// holdsRenewalWithoutDates reports whether a gate holds a playbook back that renews certificates, but has read none.
-func (j *Job) holdsRenewalWithoutDates(r *Result) bool {
-	if !r.hasClosedGate() && r.Outcome != Waiting || j.BasedOn() != "" {
-		return false
-	}
+// withDates returns the report of a dry run. If that is of a playbook which renews certificates without reading their
+// dates, it returns a check of its hosts instead, or nil.
+func (j *Job) withDates(ctx context.Context, r *Result, m mode, ctl Control) *engine.Report {
 	renews := func(step schema.Step) bool { return actions.RoleOf(step.Action.Value) == engine.RoleRenewsDue }
-	return slices.ContainsFunc(j.docs.Playbook.Steps(), renews) && !r.hasDates()
+	masters := slices.DeleteFunc(slices.Clone(r.Report.Order), func(host string) bool { return !j.docs.IsMaster(host) })
+	if r.hasDates() || len(masters) == 0 || !slices.ContainsFunc(j.docs.Playbook.Steps(), renews) {
+		return r.Report
+	}
+	return j.checkCluster(ctx, r, m, Control{Stop: ctl.Stop}, strings.Join(masters, ","))
 }
 
 // lacksKnownMaster reports whether the status has the certificates of a master that a run has not read.

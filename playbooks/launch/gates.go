@@ -49,7 +49,7 @@ func (j *Job) lookBehindGates(ctx context.Context, now *Result, m mode, ctl Cont
 	if open.Err != nil && open.Outcome != Waiting { // That dry run may not have come to read all certificates.
 		j.cluster.noticeOnce("warning: " + display.Message("the run would fail even if its gates were open: %v", open.Err))
 	}
-	j.findLastDays(now, m, open.Report)
+	j.findLastDays(now, m, j.withDates(ctx, open, m, ctl))
 	j.setUrgency(now, monitoring.Sent{})
 	return now, nil
 }

@@ -67,9 +67,9 @@ func TestRefusedTimerRecoversTheClustersThatNeedNoApproval(t *testing.T) {
 
 const failsLate = "version: 1\ninsert: [{after: verify, steps: [{id: smoke, action: run-command, with: {argv: ['%s']}}]}]"
 
-func TestRefusedTimerStopsAtTheFirstFailure(t *testing.T) {
+func TestRefusedTimerStopsAtAFailedCanary(t *testing.T) {
 	t.Parallel()
-	g := expiredFleet(t, "[{name: first, selector: {name: c1}, max_failures: 1}, {name: rest}]")
+	g := expiredFleet(t, "[{name: first, selector: {name: c1}}, {name: rest}]")
 	g.write("smoke.yaml", failsLate, "false")
 	g.timer(t, 5, "-f", g.path("smoke.yaml"), "-f", g.path("ask.yaml"))
 	require.Empty(t, g.runs("c2"))
@@ -82,6 +82,14 @@ func TestRefusedTimerRespectsAHalt(t *testing.T) {
 	g.timer(t, 5, "-f", g.path("smoke.yaml"))
 	require.Contains(t, g.timer(t, 2, "-f", g.path("ask.yaml")), "c2: its certificates have expired, but the rollout has halted")
 	require.Empty(t, g.runs("c2"))
+}
+
+func TestRefusedTimerTriesAnExpiredCanaryAgain(t *testing.T) {
+	t.Parallel()
+	g := expiredFleet(t, "[{name: first, selector: {name: c1}}, {name: rest}]")
+	g.write("broken.yaml", "version: 1\ninsert: [{before: backup_kubernetes, steps: [{id: broken, action: run-command, with: {argv: ['%s'], harmless: true}}]}]", "false")
+	g.timer(t, 1, "-f", g.path("broken.yaml"))
+	require.Contains(t, g.timer(t, 2, "-f", g.path("ask.yaml")), "c2: its certificates had expired, and run ")
 }
 
 func TestYesAnswersTheQuestionsOfARollout(t *testing.T) {

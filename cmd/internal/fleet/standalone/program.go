@@ -80,9 +80,6 @@ func (d *driver) Start(t fleet.Task, done func(fleet.Result)) {
 		d.answers <- func() {
 			done(report.Result)
 			d.note(t, report)
-			if d.IsRefusedTimer && t.Step != fleet.Look && d.hasFailed(t.Cluster) { // No budget is meant for such a run.
-				d.Rollout.Cancel()
-			}
 		}
 	}()
 }
@@ -120,10 +117,6 @@ func (d *driver) note(t fleet.Task, report fleet.Report) {
 		seen.Outcome = fleet.Changed
 	}
 	d.Clusters[t.Cluster] = seen
-}
-
-func (d *driver) hasFailed(cluster string) bool {
-	return slices.ContainsFunc(d.Rollout.Members, func(m fleet.Member) bool { return m.Name == cluster && m.Failed })
 }
 
 func (d *driver) wasDismissedAfterItsChange(cluster string) bool {

@@ -24,22 +24,29 @@ func (c *Controller) DespiteRefusal() *Controller {
 // LimitToExpired keeps the clusters that a refused timer of a playbook may recover. The error says what keeps it from
 // recovering others.
 func (c *Controller) LimitToExpired(ctx context.Context, playbook string) error {
-	isHalted, haltErr := c.isHalted(playbook)
 	isExpired, errs := make([]bool, len(c.Fleet.Clusters)), make([]error, len(c.Fleet.Clusters))
 	c.each(ctx, c.Fleet.Clusters, func(i int, cluster work.Cluster) {
 		cluster.Terse = true
 		isExpired[i], errs[i] = cluster.NeedsRecovery(ctx, playbook)
 	})
+	isDown := map[string]bool{}
+	firstApproval := len(c.Fleet.Waves) // A wave only needs its approval if it has a cluster to recover.
+	for i, cluster := range c.Fleet.Clusters {
+		isDown[cluster.Name] = isExpired[i]
+		if isExpired[i] && c.Fleet.Waves[cluster.Wave].Approval {
+			firstApproval = min(firstApproval, cluster.Wave)
+		}
+	}
+	isHalted, haltErr := c.isHalted(playbook, isDown)
 	err := errors.Join(haltErr, c.joined(errs))
 
-	firstApproval := slices.IndexFunc(c.Fleet.Waves, func(w fleet.Wave) bool { return w.Approval })
 	var expired []fleet.Cluster
 	for i, cluster := range c.Fleet.Clusters {
 		switch {
 		case !isExpired[i], haltErr != nil:
 		case isHalted:
 			err = errors.Join(err, display.Errorf("%s: its certificates have expired, but the rollout has halted", cluster.Name))
-		case firstApproval >= 0 && cluster.Wave >= firstApproval:
+		case cluster.Wave >= firstApproval:
 			err = errors.Join(err, display.Errorf("%s: its certificates have expired, but the wave %s needs an approval",
 				cluster.Name, c.Fleet.Waves[firstApproval].Name))
 		default:
@@ -51,8 +58,8 @@ func (c *Controller) LimitToExpired(ctx context.Context, playbook string) error 
 }
 
 // isHalted reports whether the rollout of a playbook waits for a cluster on which it has failed. A refused timer
-// cannot give that cluster another try.
-func (c *Controller) isHalted(playbook string) (bool, error) {
+// can only give that cluster another try if it is down, and so gets the recovery.
+func (c *Controller) isHalted(playbook string, isDown map[string]bool) (bool, error) {
 	if launch.RecoveryOf(playbook) == playbook { // The recovery is that try.
 		return false, nil
 	}
@@ -73,5 +80,9 @@ func (c *Controller) isHalted(playbook string) (bool, error) {
 			return true, err
 		}
 	}
-	return last != nil && last.Rollout.HaltedBy() >= 0, nil
+	getsNoTry := func(m fleet.Member) bool { return m.Failed && !isDown[m.Name] }
+	if last == nil || last.Rollout.HaltedBy() < 0 {
+		return false, nil
+	}
+	return len(last.Rollout.Harmed()) > 0 || slices.ContainsFunc(last.Rollout.Members, getsNoTry), nil
 }
