@@ -213,10 +213,11 @@ func (s *PlannedStep) takesBackFileOf(writer *PlannedStep) bool {
 		return other.Node.Value == dest.Node.Value
 	}
 	argv := s.written.With["argv"]
-	return argv.Node != nil && removal().MatchString(argv.String()) && strings.Contains(argv.String(), dest.Node.Value)
+	return argv.Node != nil && changeOfFile().MatchString(argv.String()) && strings.Contains(argv.String(), dest.Node.Value)
 }
 
-var removal = lazy.Regexp(`\b(rm|unlink)\b`)
+// changeOfFile matches a command that can replace or remove a file. As JSON, a redirection is \u003e.
+var changeOfFile = lazy.Regexp(`\b(rm|unlink|mv|cp|sed|tee|truncate|find)\b|>|\\u003e`)
 
 // shareHost reports whether some host is in each of the plays.
 func shareHost(plays ...PlannedPlay) bool {

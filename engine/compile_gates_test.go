@@ -170,7 +170,8 @@ func killedAtEachEvent(t *testing.T, plan *engine.Plan) iter.Seq2[*world, engine
 // TestResumeInAFreezeFinishesOnlyTheHostsThatWereBegun has a playbook whose last play is the cleanup of its first.
 func TestResumeInAFreezeFinishesOnlyTheHostsThatWereBegun(t *testing.T) {
 	t.Parallel()
-	plays := strings.ReplaceAll(playsOnM2("steps: ["+drainStep+"]", "steps: ["+changeOfA+"]", "steps: ["+undrainStep+"]"), "hosts: m2", "hosts: [m1, m2], serial: 1")
+	plays := strings.ReplaceAll(playsOnM2("steps: ["+drainStep+"]", "steps: ["+changeOfA+"], finally: [{id: end, action: command, with: {key: end, harmless: true}}]",
+		"steps: ["+undrainStep+"]"), "hosts: m2", "hosts: [m1, m2], serial: 1")
 	const failingLookup = "version: 1\ninsert: [{at: before_run, steps: [{id: ask, action: command, with: {key: ask, harmless: true}}, " +
 		"{id: freeze, action: later, when: steps.ask.changed}]}]"
 	for _, overlay := range []string{freezeOfSite, failingLookup} {
@@ -184,6 +185,7 @@ func TestResumeInAFreezeFinishesOnlyTheHostsThatWereBegun(t *testing.T) {
 				wasBegun := slices.ContainsFunc(logged, func(e engine.Event) bool { return e.Kind == engine.StepIntent && e.Host == host })
 				require.Equal(t, wasBegun, strings.Contains(w.did(), host+" say undrain"), w.did())
 				require.Equal(t, wasBegun, w.keys[host+"/a"] == "done", w.did())
+				require.Equal(t, wasBegun, strings.Contains(w.did(), host+" say end"), w.did())
 				if rep.Err == nil {
 					require.Equal(t, !wasBegun, slices.Contains(rep.Postponed(), host), w.did())
 				}

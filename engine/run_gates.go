@@ -58,7 +58,9 @@ func (s *stepRun) heldBack() (reason string, steps guarded) {
 // reasonOfHooks returns why a closed gate at a hook point keeps the step from running, or "".
 func (s *stepRun) reasonOfHooks() string {
 	if s.places.isHeldFromStart && !s.play.isImplied { // Not even finally has anything to clean up, unless a host was begun.
-		mayCleanUp := s.inFinally() && (s.step.placed != nil || s.places.closed != "") // That may be for another host.
+		// A play without any host that was begun may clean up for those, as on a load balancer.
+		mayServeOthers := s.places.closed != "" && !slices.ContainsFunc(slices.Concat(s.play.all...), s.hasBegunHost)
+		mayCleanUp := s.inFinally() && (s.step.placed != nil || mayServeOthers)
 		if mayCleanUp || s.step.readsDates || s.hasBegunHost(s.h.name) {
 			return ""
 		}

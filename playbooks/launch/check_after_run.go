@@ -102,13 +102,13 @@ func (j *Job) needsCheck(r *Result, m mode) bool {
 	return (writesMetrics || continuesRun) && j.lacksKnownMaster(r)
 }
 
-// withDates returns the report of a dry run. If that is of a playbook which renews certificates without reading their
-// dates, it returns a check of its hosts instead, or nil.
-func (j *Job) withDates(ctx context.Context, r *Result, m mode, ctl Control) *engine.Report {
+// checkIfDatesAreUnknown checks the masters of a held timer whose playbook renews certificates without reading their
+// dates, so that it fails in their last days. It returns the report or nil.
+func (j *Job) checkIfDatesAreUnknown(ctx context.Context, r *Result, m mode, ctl Control) *engine.Report {
 	renews := func(step schema.Step) bool { return actions.RoleOf(step.Action.Value) == engine.RoleRenewsDue }
 	masters := slices.DeleteFunc(slices.Clone(r.Report.Order), func(host string) bool { return !j.docs.IsMaster(host) })
-	if r.hasDates() || len(masters) == 0 || !slices.ContainsFunc(j.docs.Playbook.Steps(), renews) {
-		return r.Report
+	if j.BasedOn() != "" || r.hasDates() || len(masters) == 0 || !slices.ContainsFunc(j.docs.Playbook.Steps(), renews) {
+		return nil
 	}
 	return j.checkCluster(ctx, r, m, Control{Stop: ctl.Stop}, strings.Join(masters, ","))
 }

@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,11 @@ func (j *Job) concludeRun(ctx context.Context, r *Result, m mode, ctl Control) *
 	rep := r.Report
 	r.check = j.checkAfterRun(ctx, r, m, ctl)
 	r.afterSiteSteps = j.checkAfterSiteSteps(ctx, r, m, ctl)
-	j.findLastDays(r, m, m.precheck)
+	var ofHeldHosts *engine.Report
+	if j.isUnattended(m) && (r.hasClosedGate() || r.Outcome == Waiting) {
+		ofHeldHosts = j.checkIfDatesAreUnknown(ctx, r, m, ctl)
+	}
+	j.findLastDays(r, m, cmp.Or(ofHeldHosts, m.precheck))
 	end := &conclusion{check: r.check, lastDays: r.LastDays}
 	triesAgain := m.unattended && engine.IsLocked(rep.Err)
 	if j.skipsStatus || triesAgain {

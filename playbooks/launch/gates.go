@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -49,7 +50,7 @@ func (j *Job) lookBehindGates(ctx context.Context, now *Result, m mode, ctl Cont
 	if open.Err != nil && open.Outcome != Waiting { // That dry run may not have come to read all certificates.
 		j.cluster.noticeOnce("warning: " + display.Message("the run would fail even if its gates were open: %v", open.Err))
 	}
-	j.findLastDays(now, m, j.withDates(ctx, open, m, ctl))
+	j.findLastDays(now, m, cmp.Or(j.checkIfDatesAreUnknown(ctx, open, m, ctl), open.Report))
 	j.setUrgency(now, monitoring.Sent{})
 	return now, nil
 }

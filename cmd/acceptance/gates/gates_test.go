@@ -68,10 +68,12 @@ func TestGateBetweenAFlagAndItsRemovalIsRefused(t *testing.T) {
 	code, _ := s.run("lint ./mine.yaml -i canary.yaml")
 	require.Zero(t, code, "the last play writes another file")
 
-	s.write("ready.yaml", "{version: 1, steps: [{id: later, with: {dest: /state}}]}")
-	code, said := s.run(runMine + " -f ready.yaml --yes")
-	require.Equal(t, 2, code)
-	require.Contains(t, said, "which may be the cleanup of the step drain")
+	for _, cleanup := range []string{"with: {dest: /state}", "action: run-command, with: {argv: [sh, -c, 'echo ready >/state']}"} {
+		s.write("ready.yaml", "{version: 1, steps: [{id: later, "+cleanup+"}]}")
+		code, said := s.run(runMine + " -f ready.yaml --yes")
+		require.Equal(t, 2, code)
+		require.Contains(t, said, "which may be the cleanup of the step drain")
+	}
 	require.Empty(t, s.changed("state"))
 }
 

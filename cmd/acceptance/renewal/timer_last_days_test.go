@@ -77,6 +77,11 @@ func TestHeldPlaybookWithoutACheckFailsInTheLastDays(t *testing.T) {
 	nodetest.Put(t, playbook, "{version: 1, name: mine, plays: [{name: p, hosts: masters, steps: [{id: renew, action: renew-certs}]}]}", 0o644)
 	nodetest.Put(t, overlay, "{version: 1, insert: [{at: before_run, steps: [{id: hold, action: postpone, with: {reason: closed}}]}]}", 0o644)
 	require.Contains(t, s.Ends(4, "run", playbook, "--unattended", "-f", overlay), "have less than 10d left")
+
+	// Only the run can ask this gate.
+	nodetest.Put(t, overlay, `{version: 1, insert: [{at: before_run, steps: [{id: ask, action: run-command, with: {argv: [echo, x], harmless: true}},
+  {id: hold, action: postpone, when: steps.ask.stdout contains "x", with: {reason: closed}}]}]}`, 0o644)
+	require.Contains(t, s.Ends(4, "run", playbook, "--unattended", "-f", overlay), "have less than 10d left")
 }
 
 // A closed gate of the masters also keeps a run from reading the hosts that come after them.
