@@ -52,7 +52,7 @@ func postponeIf(when string) string {
 func TestConditionFailsOnAnOmittedOutput(t *testing.T) {
 	const complete = `{"outputs": {"frozen": false, "state": "", "count": 0, "window": {"open": true}, "days": [{"off": false}], "more": {"x": 0}}}`
 	for when, advice := range map[string]string{
-		"steps.today.frozen":               "write (steps.today.frozen ?? false)",
+		"steps.today.frozen":               "write either (steps.today.frozen ?? true) or (steps.today.frozen ?? false)",
 		`steps.today["state"] == "frozen"`: `write (steps.today.state ?? "")`,
 		"hosts.m1.steps.today.count > 0":   "write (hosts.m1.steps.today.count ?? 0)",
 		"not steps.today.window.open":      "open ?? false)",

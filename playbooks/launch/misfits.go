@@ -69,7 +69,7 @@ func (j *Job) withRefusals(errs error, docs *documents.Loaded, plan *engine.Plan
 			continue
 		}
 		if slices.Contains([]string{advice.Restore, advice.Extend, advice.ExternalEtcd}, j.BasedOn()) {
-			refusal.Hint += "; if the cluster is broken, 'certbook repair' starts all the same"
+			refusal.Hint = display.Message("%s; if the cluster is broken, 'certbook repair' starts all the same", refusal.Hint)
 		}
 		all := multierror.Append(errs, refusal)
 		all.ErrorFormat = display.Errors
