@@ -185,6 +185,8 @@ type execution struct {
 	runLocks        []*heldRunLock // the locks that steps have taken
 	runLockErr      error          // why one of them was lost
 
+	pluginSteps []string // These are the IDs of the steps whose action is a plug-in.
+
 	objectTurns objectTurns
 	applies     atomic.Int64 // It counts the calls of Apply on all hosts.
 
@@ -205,6 +207,11 @@ func newExecution(r *Runner, plan *Plan) *execution {
 		hosts:       map[string]*hostState{},
 		views:       map[string]map[string]any{},
 		ranOn:       map[string]string{},
+	}
+	for id, spec := range x.specs {
+		if spec.Program != "" {
+			x.pluginSteps = append(x.pluginSteps, id)
+		}
 	}
 	maps.Copy(x.ranOn, plan.past.ranOn)
 	for _, name := range plan.HostNames() {

@@ -24,11 +24,9 @@ func (s *stepRun) holds(condition *language.Expression, env map[string]any) (boo
 	if s.step.isCleanup { // A cleanup must run, whatever an answer lacks.
 		return condition.EvalBool(env)
 	}
-	value, err := condition.EvalCondition(env, s.isPlugin)
+	value, err := condition.EvalCondition(env, s.pluginSteps)
 	return value == true, err
 }
-
-func (x *execution) isPlugin(step string) bool { return x.specs[step].Program != "" }
 
 // argumentValue evaluates an expression in an argument of the step.
 func (s *stepRun) argumentValue(name string, e *language.Expression, env map[string]any) (value any, err error) {
@@ -36,7 +34,7 @@ func (s *stepRun) argumentValue(name string, e *language.Expression, env map[str
 	case s.step.refusesSkippedText(e):
 		value, err = e.EvalArgument(env, s.plan.listsTexts)
 	case !s.step.isCleanup && !e.Static() && isCondition(s.step.spec, name):
-		value, err = e.EvalCondition(env, s.isPlugin)
+		value, err = e.EvalCondition(env, s.pluginSteps)
 	default:
 		value, err = e.Eval(env)
 	}

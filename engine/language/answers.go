@@ -24,11 +24,12 @@ import (
 // MissingFieldError says that a condition reads what an answer lacks.
 type MissingFieldError struct{ error }
 
-// EvalCondition is Eval for a condition that must not read what an answer lacks. isPlugin tells the steps whose outputs
+// EvalCondition is Eval for a condition that must not read what an answer lacks. plugins has the IDs of the steps whose outputs
 // are answers.
-func (e *Expression) EvalCondition(env map[string]any, isPlugin func(step string) bool) (any, error) {
-	isOfPlugin := func(r result) bool { return isPlugin(r.step) }
-	if !parsesAnswer(e.code) && !slices.ContainsFunc(e.resultsIn(env), isOfPlugin) {
+func (e *Expression) EvalCondition(env map[string]any, plugins []string) (any, error) {
+	isOfPlugin := func(r result) bool { return slices.Contains(plugins, r.step) }
+	readsPlugin := len(plugins) > 0 && slices.ContainsFunc(e.resultsIn(env), isOfPlugin) // There may be results of thousands of hosts.
+	if !parsesAnswer(e.code) && !readsPlugin {
 		return e.Eval(env)
 	}
 	check := newAnswerCheck(e.code)
