@@ -23,7 +23,8 @@ func (e *Expression) mayBe(value bool, node ast.Node, env map[string]any) bool {
 	case *ast.ConditionalNode:
 		return e.mayBe(true, n.Cond, env) && e.mayBe(value, n.Exp1, env) || e.mayBe(false, n.Cond, env) && e.mayBe(value, n.Exp2, env)
 	case *ast.BinaryNode:
-		isAnd, isOr := n.Operator == "&&" || n.Operator == "and", n.Operator == "||" || n.Operator == "or"
+		isAnd := n.Operator == "&&" || n.Operator == "and"
+		isOr := n.Operator == "||" || n.Operator == "or"
 		if isAnd && value || isOr && !value {
 			return e.mayBe(value, n.Left, env) && e.mayBe(value, n.Right, env)
 		}

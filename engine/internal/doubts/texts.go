@@ -43,7 +43,9 @@ func (c Checker) braces(text string, scalar schema.Value) {
 	found, hasGoTemplate := language.FindBraces(text)
 	for _, braces := range found {
 		isMeantForUs := braces.IsKnown || strings.HasPrefix(braces.Ours, "vars.") && c.isExpression(braces.Ours)
-		isSlip := isMeantForUs && !c.use.isMessage && !c.runsAnsible() || c.use.isFile && !hasGoTemplate
+		isLostExpression := isMeantForUs && !c.use.isMessage && !c.runsAnsible()
+		staysInFile := c.use.isFile && !hasGoTemplate
+		isSlip := isLostExpression || staysInFile
 		doubt := display.Message("%s is not replaced, and stays in the text; write ${%s}", braces.Written, braces.Ours)
 		if braces.Ours == "" {
 			doubt = display.Message("lookup is not replaced, and stays in the text; %s", language.EnvironmentHint)

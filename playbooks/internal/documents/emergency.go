@@ -7,8 +7,11 @@ import (
 )
 
 // isRepair reports whether 'certbook repair' starts the run, or its playbook is only for emergencies.
-func (l *Loaded) isRepair() bool {
-	return l.request.IsRepair || l.BasedOn() == "recover" || l.BasedOn() == "rollback"
+func (l *Loaded) isRepair() bool { return l.request.IsRepair || l.isForEmergencies() }
+
+// isForEmergencies reports whether each run of the playbook skips the hooks at before_run and before_host.
+func (l *Loaded) isForEmergencies() bool {
+	return l.BasedOn() == "recover" || l.BasedOn() == "rollback"
 }
 
 // MustStart reports whether the run is a repair, a resume or a rollback. It starts even if it loses a gate or a cleanup.

@@ -17,7 +17,7 @@ const orOptional = "to run without it, add optional: true to its item of insert"
 
 // requiredGates returns the gates of the user's overlays that must hold the playbook back.
 func (l *Loaded) requiredGates() (gates []insertedStep) {
-	if l.hasNoGates() || l.BasedOn() == "recover" || l.BasedOn() == "rollback" { // An emergency skips the gates.
+	if l.hasNoGates() || l.isForEmergencies() {
 		return nil
 	}
 	for _, step := range l.insertedSteps() {
@@ -167,7 +167,7 @@ func (l *Loaded) playThatOvertakes(book *schema.Playbook, gate schema.Step) stri
 // lostCleanups returns the cleanups that cannot run with the playbook, although a hook at before_host can.
 func (l *Loaded) lostCleanups() (lost []insertedStep) {
 	steps := l.insertedSteps()
-	if len(steps) == 0 || l.BasedOn() == "recover" || l.BasedOn() == "rollback" { // An emergency skips those hooks.
+	if len(steps) == 0 || l.isForEmergencies() {
 		return nil
 	}
 	var drains []string
