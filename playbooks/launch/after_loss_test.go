@@ -24,6 +24,8 @@ type outage struct {
 	t   *testing.T
 	dir string
 	opt Options
+
+	hostRoot string // This is the root of the host m1, for an inventory that cannot give it one.
 }
 
 func newOutage(t *testing.T, steps ...string) *outage {
@@ -40,6 +42,11 @@ func (o *outage) write(name, text string) {
 func (o *outage) job() *Job {
 	job, err := New(o.opt).Load(o.t.Context(), filepath.Join(o.dir, "p.yaml"))
 	require.NoError(o.t, err)
+	if o.hostRoot != "" {
+		host := job.docs.Inventory.Hosts["m1"]
+		host.Root = o.hostRoot
+		job.docs.Inventory.Hosts["m1"] = host
+	}
 	return job
 }
 

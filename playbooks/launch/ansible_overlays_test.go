@@ -14,6 +14,7 @@ func newAnsibleOutage(t *testing.T) *outage {
 	o := newOutage(t, firstChange, lookAtHost, lastChange)
 	o.write("hosts.ini", "[masters]\nm1 ansible_connection=local certbook_overlays=site.yaml")
 	o.write("site.yaml", "{version: 1, steps: [{id: last, timeout: 1m}]}")
+	o.hostRoot, o.opt.Sandbox = o.opt.Root, o.opt.Root
 	o.opt.Root, o.opt.Inventory = "", filepath.Join(o.dir, "hosts.ini")
 	return o
 }
