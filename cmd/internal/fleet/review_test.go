@@ -174,6 +174,9 @@ func (c *controller) verify(cluster *fakeCluster, t Task) Outcome {
 	}
 	for _, ch := range cluster.changes {
 		if t.BeforeSoak && outcome == Healthy && ch.task.Rollout == t.Rollout {
+			if ch.proof == "failed" { // The repaired cluster has yet to soak, as in the package work.
+				ch.proof = "pending"
+			}
 			continue
 		}
 		if ch.proof == "dismissed" && ch.task.Rollout == t.Rollout {
