@@ -34,7 +34,8 @@ type announcements struct {
 	NewChanges     int    `json:"new_changes,omitempty"`     // clusters that were changed since the last message
 	AnnouncedPlans string `json:"announced_plans,omitempty"` // see [fleet.Rollout.PlansID]
 	Alarmed        bool   `json:"alarmed,omitempty"`         // it has told that a cluster will expire during a soak
-	Scheduled      bool   `json:"scheduled,omitempty"`       // A schedule has started it, so it tells what a timer would.
+	Scheduled      bool   `json:"scheduled,omitempty"`       // A schedule has started it or come since, so it tells what a timer would.
+	LooksAgain     bool   `json:"looks_again,omitempty"`     // A schedule has come while it was waiting, and it has not answered that.
 }
 
 // news is the argument of the workflow that sends a message. It has either a rollout or a site.
@@ -45,8 +46,8 @@ type news struct {
 	NotStartedAt string `json:"not_started_at,omitempty"` // the site whose worker could not start a scheduled rollout
 }
 
-// announce has a message sent if the rollout has ended, if plans wait for an approval that nobody was told about, or
-// if a cluster will not survive a soak.
+// announce has a message sent if the rollout has ended, if plans wait for an approval that nobody was told about, if
+// a schedule finds a cluster in its last days during that wait, or if a cluster will not survive a soak.
 func (d *driver) announce(ctx workflow.Context, next fleet.Decision) {
 	if !d.Announces {
 		return
@@ -54,7 +55,9 @@ func (d *driver) announce(ctx workflow.Context, next fleet.Decision) {
 	switch {
 	case next.Phase == fleet.Approval:
 		plans := d.PlansID(d.Waves[d.AwaitsApproval()].Name)
-		if plans == d.AnnouncedPlans {
+		isAlarm := d.LooksAgain && d.HasLastDays()
+		d.LooksAgain = false
+		if plans == d.AnnouncedPlans && !isAlarm {
 			return
 		}
 		d.AnnouncedPlans = plans

@@ -20,6 +20,7 @@ const (
 	startActivity     = "start"
 	statusQuery       = "status"
 	approveUpdate     = "approve"
+	lookAgainUpdate   = "look-again"
 
 	checkWorkflow   = "certbook-check"
 	checkActivity   = "check"

@@ -25,7 +25,8 @@ func scheduleCommand(conn *connection) *cobra.Command {
 		Use:   "schedule FILE",
 		Short: "Schedule regular rollouts in Temporal",
 		Long: `Sets, shows or removes the schedule of a fleet. Each time, a worker rereads the
-fleet file and starts a rollout, unless one is still running.`,
+fleet file and starts a rollout, unless one is still running. One that waits for
+an approval looks at its clusters again.`,
 		Example: `  certbook-fleet schedule fleet.yaml --cron '30 2 * * *'
   certbook-fleet schedule fleet.yaml --cron 'CRON_TZ=Asia/Seoul 0 3 * * MON'`,
 		Args: arguments(1),

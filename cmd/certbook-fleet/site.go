@@ -207,7 +207,13 @@ func (s *site) start(ctx context.Context, o order) error {
 		o.scheduled = true
 		_, err = begin(ctx, s.client, f, o, false)
 	}
-	if err != nil && !errors.Is(err, errRunning) {
+	if errors.Is(err, errRunning) {
+		if err := lookAgain(ctx, s.client, f.Name); err != nil { // It may have ended just now.
+			s.log.Error("the running rollout has not looked at its clusters again", "reason", err)
+		}
+		return nil
+	}
+	if err != nil {
 		s.log.Error("the scheduled rollout has not started", "reason", err)
 		if activity.GetInfo(ctx).Attempt == maxDeliveries {
 			s.announceNotStarted(ctx)

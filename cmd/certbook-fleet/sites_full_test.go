@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -205,4 +206,33 @@ func TestScheduleIsThatOfACrontab(t *testing.T) {
 	}
 	require.Equal(t, want, starts)
 	w.run(0, "schedule", "--remove")
+}
+
+func TestScheduleRaisesTheAlarmWhileAnApprovalIsMissing(t *testing.T) {
+	t.Parallel()
+	sim := &simulation{}
+	w := newWorld(t, sharedServer(t), clusters("a1", "a2")+"waves: [{name: canary, selector: {name: a1}}, {name: prod, approval: true}]\n")
+	var isInLastDays atomic.Bool
+	a := w.site("a", sim)
+	a.do = func(ctx context.Context, f *fleet.Fleet, c fleet.Cluster, task fleet.Task) (fleet.Report, error) {
+		report, err := sim.do(ctx, f, c, task)
+		report.LastDays = report.Outcome == fleet.Due && isInLastDays.Load()
+		return report, err
+	}
+	messages := w.inbox(a)
+	w.serve(a)
+	w.run(0, "start")
+	require.NotContains(t, receive(t, messages).About, notify.Failed)
+
+	isInLastDays.Store(true)
+	w.run(0, "schedule", "--cron", "@every 2s")
+	for range 2 {
+		alarm := receive(t, messages)
+		require.Contains(t, alarm.About, notify.Failed)
+		require.Contains(t, alarm.Text, "a2: certificates in use have less than")
+	}
+	w.run(0, "schedule", "--remove")
+	require.Equal(t, []string{"a1"}, sim.begun())
+	w.until("it waits again", func(s shown) bool { return s.Phase == fleet.Approval })
+	w.run(0, "cancel")
 }

@@ -145,6 +145,17 @@ func begin(ctx context.Context, c client.Client, f *fleet.Fleet, o order, anew b
 	return continued, err
 }
 
+// lookAgain tells a running rollout that its schedule has come.
+func lookAgain(ctx context.Context, c client.Client, name string) error {
+	update, err := c.UpdateWorkflow(ctx, client.UpdateWorkflowOptions{
+		WorkflowID: fleetID(name), UpdateName: lookAgainUpdate, WaitForStage: client.WorkflowUpdateStageCompleted,
+	})
+	if err != nil {
+		return err
+	}
+	return update.Get(ctx, nil)
+}
+
 var (
 	errRunning = errors.New("a rollout is running")
 	errNone    = errors.New("there is no rollout")

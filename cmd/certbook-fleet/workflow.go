@@ -53,6 +53,7 @@ func rollOut(outer workflow.Context, s state) (state, error) {
 	if err := errors.Join(
 		workflow.SetQueryHandler(d.ctx, statusQuery, func() (state, error) { return d.state, nil }),
 		workflow.SetUpdateHandler(d.ctx, approveUpdate, d.approve),
+		workflow.SetUpdateHandler(d.ctx, lookAgainUpdate, d.lookAgain),
 	); err != nil {
 		return s, err
 	}
@@ -69,6 +70,17 @@ func rollOut(outer workflow.Context, s state) (state, error) {
 func (d *driver) approve(_ workflow.Context, wave string) (int, error) {
 	d.news = true
 	return d.Approve(wave), nil
+}
+
+// lookAgain does for a rollout that waits for an approval what the next start of a timer would do.
+func (d *driver) lookAgain(workflow.Context) error {
+	if d.Phase() != fleet.Approval {
+		return nil
+	}
+	d.LookAgain(d.Now())
+	d.ReviewAll = true
+	d.Scheduled, d.LooksAgain, d.news = true, true, true
+	return nil
 }
 
 func (d *driver) Now() time.Time  { return workflow.Now(d.ctx) }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // again replaces the rollout by the one that the same command begins.
@@ -158,4 +159,30 @@ func TestClusterThatExpiresInAHaltDoesNotPreventAnotherTry(t *testing.T) {
 	w.unhealthy, w.days["expired"] = "expired", -1
 	w.again()
 	w.expect(t, Complete, "run failed, verify failed, run expired, verify expired")
+}
+
+func TestRolloutThatWaitsForAnApprovalLooksAgain(t *testing.T) {
+	w := newWorld([]Wave{{}, {Approval: true}}, "dev", "renewed waiting")
+	w.days = map[string]int{"dev": 25, "renewed": 20, "waiting": 29}
+	w.expect(t, Approval, "run dev, verify dev")
+	require.False(t, w.HasLastDays())
+
+	w.now = w.now.AddDate(0, 0, 20)
+	w.answers["look renewed"] = []Outcome{NotDue}
+	w.days["renewed"] = 365
+	w.again()
+	w.expect(t, Approval, "")
+	assert.Equal(t, []bool{true, false, true}, []bool{w.Members[0].LastDays, w.Members[1].LastDays, w.Members[2].LastDays})
+	assert.Equal(t, Healthy, w.Members[0].Outcome)
+	assert.Equal(t, Plans{"waiting": "a"}, w.WaitingPlans())
+
+	w.again()
+	assert.Equal(t, 1, w.ApproveShown("w1", Plans{"waiting": "a"}))
+	w.plan = "b"
+	w.expect(t, Approval, "")
+
+	w.again()
+	assert.Equal(t, 1, w.ApproveShown("w1", Plans{"waiting": "b"}))
+	w.answers["look waiting"] = []Outcome{Offline, Due}
+	w.expect(t, Complete, "run waiting, verify waiting")
 }

@@ -41,8 +41,10 @@ func (s Succession) continues(now time.Time) bool {
 func (r *Rollout) Follow(s Succession) (continued bool) {
 	continued = s.continues(r.Started)
 	if continued {
+		now := r.Started
 		r.adopt(s.Earlier, s.Replaced)
 		r.Continue()
+		r.LookAgain(now)
 	}
 	earlier := cmp.Or(s.Earlier, &Rollout{})
 	r.inherit(earlier, s.Dismiss)
@@ -85,9 +87,7 @@ func (r *Rollout) adopt(earlier *Rollout, replaced []string) {
 // A failure costs budget until that try has succeeded.
 func (r *Rollout) Continue() {
 	// A person may have renewed such a cluster alone meanwhile, or given it another window.
-	// It may also have reached its last days.
 	wereHeldUp := r.Version >= versionWithNewLooks && len(r.waitsFor()) > 0
-	wereHalted := r.Version >= versionWithLooksInHalts && r.HaltedBy() >= 0
 	r.Cancelled, r.queues = false, nil
 	for i := range r.Members {
 		m := &r.Members[i]
@@ -106,7 +106,7 @@ func (r *Rollout) Continue() {
 		case m.Failed:
 			m.Step = Run
 		case m.Outside:
-		case !m.Changed && (m.Step != Run || wereHeldUp || wereHalted):
+		case !m.Changed && (m.Step != Run || wereHeldUp):
 			m.Step, m.After = Look, time.Time{}
 		}
 	}

@@ -11,7 +11,7 @@ const (
 	versionWithRechecks = 2 // The rule of health.go applies.
 	versionWithNewLooks = 3 // When it continues, it looks again at the clusters that others have held up.
 
-	versionWithLooksInHalts = 4 // It does that during a halt, too.
+	versionWithFreshLooks = 4 // It does that whatever has held them up; see [Rollout.LookAgain].
 )
 
 // Rollout is the state of one playbook on its way through a fleet. Only its methods may change it.
@@ -116,7 +116,7 @@ func (m Member) isUnseen() bool { return m.Step == Look && m.Tries == 0 }
 // goesOnInHalt reports whether a halt lets the cluster's next task start: a look, or another try after a failure.
 // Such a cluster must not stand in a queue behind one that the halt stops.
 func (r *Rollout) goesOnInHalt(m Member) bool {
-	return r.Version >= versionWithLooksInHalts && (m.isUnseen() || m.Failed)
+	return r.Version >= versionWithFreshLooks && (m.isUnseen() || m.Failed)
 }
 
 func (m Member) isAt(site string) bool {
@@ -125,7 +125,7 @@ func (m Member) isAt(site string) bool {
 
 // Rollout returns a rollout in which nothing has happened yet.
 func (f *Fleet) Rollout(id, playbook string, now time.Time) *Rollout {
-	r := &Rollout{Version: versionWithLooksInHalts, ID: id, Fleet: f.Name, Playbook: playbook, Started: now, Policy: f.Policy, Looks: 10}
+	r := &Rollout{Version: versionWithFreshLooks, ID: id, Fleet: f.Name, Playbook: playbook, Started: now, Policy: f.Policy, Looks: 10}
 	for _, c := range f.Clusters {
 		m := Member{Name: c.Name, Wave: c.Wave, Step: Look}
 		if c.Site != DefaultSite {
@@ -385,6 +385,10 @@ func (r *Rollout) record(m *Member, result Result, now time.Time) {
 	step, outcome := m.Step, result.Outcome
 	if step == Recheck {
 		r.recordRecheck(m, result, now)
+		return
+	}
+	if step == Look && m.Changed {
+		m.takeDates(result)
 		return
 	}
 	m.takeResult(result)

@@ -44,6 +44,7 @@ func (w *world) answer(t Task) Result {
 	if list := w.answers[key]; len(list) > 0 {
 		r.Outcome, w.answers[key] = list[0], list[min(1, len(list)-1):]
 	}
+	r.LastDays = w.days[t.Cluster] != 0 && r.Expires.Before(w.now.AddDate(0, 0, 10))
 	if t.Expect != "" && t.Expect != w.plan {
 		r.Outcome = Due
 	}
