@@ -78,6 +78,24 @@ func TestNoAdviceLeadsPastAFailedCanary(t *testing.T) {
 	require.Contains(t, nodetest.Text(t, sent), "has passed its canary, c1")
 	require.NotRegexp(t, changes, nodetest.Text(t, sent))
 
+	for _, args := range [][]string{{"run", "-i", g.path("c2/inventory.yaml")}, {"fleet", "run", file, "--limit", "c2"}} {
+		unasked := clitest.Prepare(t, append(args, "--run-dir", g.path("runs"))...)
+		unasked.Starts(t)
+		require.Equal(t, 2, unasked.Ends(t))
+		require.Contains(t, unasked.Errors.String(), "has passed its canary, c1")
+		require.NotContains(t, unasked.Errors.String(), "--yes")
+	}
+	for _, text := range []string{
+		g.exits(1, "fleet", "run", file, "--limit", "c2", "-f", g.path("smoke.yaml"), "--yes"), // It passes the canary, and fails too.
+		g.exits(0, "fleet", "plan", file),
+		g.exits(3, "fleet", "check", file),
+		g.exits(3, "fleet", "status", file),
+	} {
+		require.Contains(t, text, "has halted at its canary: c1.")
+		require.Equal(t, again, changes.FindAllString(text, -1), text)
+	}
+	require.Contains(t, g.exits(3, "check", "-i", g.path("c2/inventory.yaml"), "-o", "json"), "has passed its canary, c1")
+
 	g.exits(0, "fleet", "run", file, "--limit", "c1", "--yes")
 	status := g.exits(3, "status")
 	require.NotContains(t, status, "has passed its canary")

@@ -252,6 +252,9 @@ func (j *fleetJob) rehearse(ctx context.Context) error {
 // confirm shows the plan and asks. The error is nil if the rollout may start.
 func (j *fleetJob) confirm(ctx context.Context, dismiss []string) error {
 	if !j.std.terminal() {
+		if reason := j.whyWait(); reason != "" {
+			return usageError{withNext(display.Errorf("no terminal to ask for confirmation"), reason)}
+		}
 		return usageError{display.Errorf("no terminal to ask for confirmation; check the plan with 'certbook fleet plan', then use --yes")}
 	}
 	doc, err := j.plan(ctx, dismiss)

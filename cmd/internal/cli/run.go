@@ -124,6 +124,9 @@ func (l job) confirmPlan(ctx context.Context) error {
 		if l.playbook == "" {
 			return usageError{display.Errorf("no terminal to ask for confirmation; use --yes")}
 		}
+		if reason := l.WhyWait(nil); reason != "" {
+			return usageError{withNext(display.Errorf("no terminal to ask for confirmation"), reason)}
+		}
 		return usageError{display.Errorf("no terminal to ask for confirmation; check the plan with '%s', then use --yes", l.planCommand())}
 	}
 	rep, err := l.dryRun(ctx)

@@ -72,6 +72,20 @@ func whyWaitIn(runDir string) func(inventory string) string {
 	}
 }
 
+// whyWait says so if all selected clusters wait for a failed canary, and otherwise returns "".
+func (j *fleetJob) whyWait() (reason string) {
+	doc, err := j.Status()
+	if err != nil { // 'fleet status' reports a rollout that cannot be read.
+		return ""
+	}
+	for _, row := range doc.Clusters {
+		if reason = doc.WaitsForCanary(row); reason == "" {
+			break
+		}
+	}
+	return reason
+}
+
 // holdAdviceBack takes the commands from the findings of a result that would lead past a failed canary. If there were
 // any, it returns what the findings say instead. The status has been saved by then, and keeps them for later.
 func (l job) holdAdviceBack(rep result) string {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"certbook/cmd/internal/fleet"
+	"certbook/cmd/internal/fleet/view"
 	"certbook/internal/command"
 )
 
@@ -73,4 +74,38 @@ func (c *Controller) continueCommand(s *stored) string {
 		}
 	}
 	return again.String()
+}
+
+// earlierHalt returns the rollout that is still halted at its canary, because each later one has left that cluster
+// out with --limit. It is nil if there is none.
+func (c *Controller) earlierHalt(last *stored) *view.FleetRollout {
+	leftOut := map[string]bool{}
+	for _, cluster := range c.listed {
+		leftOut[cluster.Name] = true
+	}
+	files, _ := c.rolloutFiles() // The last rollout is from there.
+	for _, file := range files {
+		s := last
+		if file != last.file {
+			s, _ = readRollout(file) // A damaged one is reported to whoever continues it.
+		}
+		if s == nil {
+			continue
+		}
+		waitsForLeftOut := slices.ContainsFunc(s.Rollout.Members, func(m fleet.Member) bool { return m.Failed && leftOut[m.Name] })
+		if s != last && waitsForLeftOut {
+			if summary := view.Summary(s.Rollout, s.Phase, s.Until, c.continueCommand(s)); summary.IsHaltedAtCanary() {
+				return summary
+			}
+		}
+		for _, m := range s.Rollout.Members {
+			if !m.Outside || m.Failed || m.Dismissed {
+				delete(leftOut, m.Name)
+			}
+		}
+		if len(leftOut) == 0 {
+			break
+		}
+	}
+	return nil
 }

@@ -94,6 +94,7 @@ func (c *Controller) status(command string, s *stored) *view.FleetDocument {
 		doc.Clusters = append(doc.Clusters, c.outsideRows(s)...)
 	}
 	doc.ShowOutlook(s.Rollout.Outlook(doc.Time))
+	doc.ShowEarlierHalt(c.earlierHalt(s))
 	return doc
 }
 

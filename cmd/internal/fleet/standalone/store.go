@@ -127,25 +127,31 @@ func (s *stored) isConsistent() bool {
 
 // lastRollout returns the rollout that was worked on last, or nil.
 func (c *Controller) lastRollout() (*stored, error) {
+	files, err := c.rolloutFiles()
+	if len(files) == 0 {
+		return nil, err
+	}
+	return readRollout(files[0])
+}
+
+// rolloutFiles returns the files of the stored rollouts, the one that was worked on last first.
+func (c *Controller) rolloutFiles() (files []string, err error) {
 	dir := filepath.Join(c.dir(), "rollouts")
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	var last fs.FileInfo
+	written := map[string]time.Time{}
 	for _, e := range entries {
 		info, err := e.Info()
 		if err != nil || filepath.Ext(e.Name()) != ".json" {
 			continue
 		}
-		if last == nil || info.ModTime().After(last.ModTime()) {
-			last = info
-		}
+		file := filepath.Join(dir, e.Name())
+		files, written[file] = append(files, file), info.ModTime()
 	}
-	if last == nil {
-		return nil, nil
-	}
-	return readRollout(filepath.Join(dir, last.Name()))
+	slices.SortStableFunc(files, func(a, b string) int { return written[b].Compare(written[a]) })
+	return files, nil
 }
 
 // read leaves v as it is if there is no such file.

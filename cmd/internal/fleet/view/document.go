@@ -34,7 +34,7 @@ type FleetDocument struct {
 	starving, haltsAt []string // see [fleet.Outlook]
 	recovered         []string // of a check: the clusters that have halted the last rollout, and are healthy again
 
-	haltedBeforePlan *FleetRollout // Of a plan, it is the last rollout if that is halted at its canary.
+	earlierHalt *FleetRollout // This rollout is halted at its canary, and is not the one that the result shows.
 
 	RunCommand string   `json:"-"` // with which to change the clusters that are due
 	RunLabel   string   `json:"-"` // It says which command that is, if there is a choice.

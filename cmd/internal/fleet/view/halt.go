@@ -36,17 +36,45 @@ func canaryHaltOf(r *fleet.Rollout, summary *FleetRollout) *canaryHalt {
 	return &halt
 }
 
-// haltedAtCanary returns the last rollout if that is so, and otherwise nil.
-func (d *FleetDocument) haltedAtCanary() *FleetRollout {
-	if d.phase() == fleet.Halted && d.Rollout.halt != nil {
-		return d.Rollout
-	}
-	return d.haltedBeforePlan
+// IsHaltedAtCanary reports whether the rollout has halted in its first wave, or before any cluster has passed.
+func (r *FleetRollout) IsHaltedAtCanary() bool {
+	return r != nil && r.Phase == string(fleet.Halted) && r.halt != nil
 }
 
-// ShowHalt tells a plan that the last rollout is halted at its canary, and reports whether it is.
+// haltedAtCanary returns the rollout that is halted at its canary, or nil.
+func (d *FleetDocument) haltedAtCanary() *FleetRollout {
+	if d.earlierHalt == nil && d.Rollout.IsHaltedAtCanary() {
+		return d.Rollout
+	}
+	return d.earlierHalt
+}
+
+// ShowEarlierHalt adds a rollout that is halted at a canary which the later ones have left out. It may be nil.
+func (d *FleetDocument) ShowEarlierHalt(r *FleetRollout) {
+	if d.earlierHalt = r; r == nil {
+		return
+	}
+	for _, c := range d.Clusters {
+		if c.State == string(fleet.Changed) {
+			r.halt.changed = append(r.halt.changed, c.Name)
+		}
+	}
+}
+
+// followsEarlierHalt reports whether the next command is that of an earlier halt. The shown rollout keeps its own if it
+// is a rollback, or has left a cluster in the middle of a change.
+func (d *FleetDocument) followsEarlierHalt() bool {
+	if d.earlierHalt == nil || d.Rollout == nil {
+		return d.earlierHalt != nil
+	}
+	phase := d.phase()
+	hasStopped := phase == fleet.Approval || fleet.Decision{Phase: phase}.Ended()
+	return hasStopped && phase != fleet.Staged && d.Rollout.Undoes == ""
+}
+
+// ShowHalt tells a plan that a rollout is halted at its canary, and reports whether it is.
 func (d *FleetDocument) ShowHalt(status *FleetDocument) bool {
-	if d.haltedBeforePlan = status.haltedAtCanary(); d.haltedBeforePlan == nil {
+	if d.earlierHalt = status.haltedAtCanary(); d.earlierHalt == nil {
 		return false
 	}
 	for _, c := range d.Clusters {

@@ -110,7 +110,7 @@ func (c FleetCluster) separateRenewal() string {
 // ShowRollout adds the last rollout to the result of a check. The metrics of a check replace those of a rollout, and
 // must not end the alerts about a halt.
 func (d *FleetDocument) ShowRollout(status *FleetDocument) {
-	d.Fault = status.Fault
+	d.Fault, d.earlierHalt = status.Fault, status.earlierHalt
 	if d.Rollout, d.ApproveCommand = status.Rollout, status.ApproveCommand; d.Rollout == nil {
 		return
 	}

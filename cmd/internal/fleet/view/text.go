@@ -41,7 +41,7 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 	if d.Fault != "" {
 		end.WriteString(display.Wrap(s.Say("The last attempt to roll out has a problem: %s", oneLine(s, d.Fault)), s.Width, 2) + "\n")
 	}
-	isOldNews := d.Command == Check && d.phase() == fleet.Complete
+	isOldNews := d.Command == Check && d.phase() == fleet.Complete && d.earlierHalt == nil
 	if !isOldNews {
 		for _, line := range d.conclusion(s.Language) {
 			end.WriteString(display.Wrap(line, s.Width, 0) + "\n")
@@ -238,10 +238,12 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 	if d.haltsAt != nil {
 		waits = append(waits, l.Say("The rollout would halt, because these are not healthy: %s.", l.Names(d.haltsAt, 4)))
 	}
-	if r := d.haltedBeforePlan; r != nil && d.haltsAt == nil {
+	var earlier []string
+	if r := d.earlierHalt; r != nil && d.haltsAt == nil {
 		book := display.Line(filepath.Base(r.Playbook))
-		waits = append(waits, l.Say("The last rollout of %s has halted at its canary: %s.", book, l.Names(r.halt.failed, 4)))
+		earlier = []string{l.Say("An earlier rollout of %s has halted at its canary: %s.", book, l.Names(r.halt.failed, 4))}
 	}
+	waits = append(waits, earlier...)
 	r := d.Rollout
 	if r == nil {
 		return waits
@@ -251,7 +253,7 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 	}
 	lines = []string{d.rolloutSentence(l)}
 	if d.phase() == fleet.Complete || d.phase() == fleet.Staged {
-		return lines
+		return append(lines, earlier...)
 	}
 	lines = append(lines, waits...)
 	if unproven := d.unproven(); unproven != nil {
@@ -300,7 +302,7 @@ func (d *FleetDocument) rolloutSentence(l display.Language) string {
 // next returns the next command for the whole fleet, if there is one.
 func (d *FleetDocument) next(l display.Language) (label, line string) {
 	phase := d.phase()
-	waitsForAPerson := phase == fleet.Halted || phase == fleet.Approval
+	waitsForAPerson := phase == fleet.Halted || phase == fleet.Approval || d.earlierHalt != nil
 	switch {
 	case d.Command == Check && d.Has(fleet.Due) && !waitsForAPerson:
 		return l.Say("to change what is due:"), d.RunCommand
@@ -308,8 +310,8 @@ func (d *FleetDocument) next(l display.Language) (label, line string) {
 		return "", ""
 	case d.haltsAt != nil:
 		return l.Say("when that is fixed, continue:"), d.RunCommand
-	case d.haltedBeforePlan != nil:
-		return l.Say("when that is fixed, continue:"), d.haltedBeforePlan.Command
+	case d.followsEarlierHalt():
+		return l.Say("when that is fixed, continue:"), d.earlierHalt.Command
 	case phase == fleet.Approval && d.ApproveCommand != "":
 		return l.Say("to approve these plans:"), d.ApproveCommand
 	case phase == fleet.Approval:
