@@ -31,6 +31,12 @@ func (v stepView) IsPlan() bool   { return v.s.plan.Run.Plan || v.s.isAhead }
 func (v stepView) IsAhead() bool  { return v.s.isAhead }
 func (v stepView) IsRepair() bool { return v.s.isRepair }
 
+func (v stepView) MustGoOn() bool {
+	s := v.s
+	isRepair := s.isRepair || s.plan.isRepair
+	return isRepair || s.continuesRun() || s.reverting || s.undoing
+}
+
 func (v stepView) Entry() (name string, groups []string) {
 	name = cmp.Or(v.other, v.s.machine().name)
 	return name, v.s.plan.Hosts[name].Groups

@@ -14,6 +14,7 @@ import (
 // answers is what a step has learned from its view.
 type answers struct {
 	IsPlan, IsRepair      bool
+	MustGoOn              bool
 	Host                  string
 	Variable              any
 	Started               []string
@@ -44,6 +45,7 @@ func (a *viewAction) note(method string, v view) {
 		IsPlan: v.IsPlan(), IsRepair: v.IsRepair(), Variable: v.Variable("colour"), Started: v.StartedHosts(),
 		HasPut: v.HasAction("put"), HasLook: v.HasAction("look"), ChecksStart: v.ChecksStartOf("r"), Past: v.Resumed(),
 	}
+	got.MustGoOn = v.MustGoOn()
 	got.Host, _ = v.Entry()
 	_, changes := v.SoFar()
 	for _, change := range changes {
@@ -93,10 +95,11 @@ plays:
 
 	w.events = nil
 	w.fail["m2 set view"] = 1
-	want.IsPlan, want.IsRepair = false, true
+	want.IsPlan, want.IsRepair, want.MustGoOn = false, true, true
 	repair := engine.Origin{Repair: advice.Advice{Verb: "repair"}}
 	require.Equal(t, map[string]answers{"Check": want, "Apply": want}, run(engine.RunInfo{ID: "1"}, engine.Past{}, repair))
 
 	resumed := run(engine.RunInfo{ID: "2", Operation: "1"}, w.past(t, &engine.Past{}), engine.Origin{})
 	require.Equal(t, contract.Past{Operation: "1", Done: []string{"before"}}, resumed["Apply"].Past)
+	require.True(t, resumed["Check"].MustGoOn)
 }

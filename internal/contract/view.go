@@ -17,6 +17,10 @@ type View[Probe, Action, Change any] interface {
 	// IsRepair reports whether 'certbook repair' has started the run.
 	IsRepair() bool
 
+	// MustGoOn reports whether the step belongs to a repair, a resume or a rollback, or to the plan of one.
+	// A refusal of its arguments must not stop it, because that would leave a cluster down or half done.
+	MustGoOn() bool
+
 	// Entry returns the name and the groups that the inventory has for the probe's host.
 	Entry() (name string, groups []string)
 
@@ -117,6 +121,9 @@ func (Outside[_, _, _]) IsAhead() bool { return false }
 
 // IsRepair implements [View].
 func (Outside[_, _, _]) IsRepair() bool { return false }
+
+// MustGoOn implements [View].
+func (Outside[_, _, _]) MustGoOn() bool { return false }
 
 // Entry implements [View].
 func (Outside[_, _, _]) Entry() (string, []string) { return "", nil }
