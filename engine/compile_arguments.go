@@ -107,6 +107,7 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 	bound.stateKeeper, _ = action.(stateKeeper)
 	description := descriptionOf(action)
 	bound.restartsEachTime = description.RestartsEachTime
+	bound.readsController = description.ReadsController
 	if description.VerifiesUse && len(ev.deferred) == 0 {
 		bound.useVerifier = action.(rehearser)
 	}

@@ -222,6 +222,7 @@ type boundStep struct {
 	mayRestart       []string // see Restarter
 	touchesProcesses bool     // see Spec.touchesProcesses
 	restartsEachTime bool     // see [contract.Description]
+	readsController  bool     // see [contract.Description]
 	isExcused        bool     // An earlier release has begun the run with arguments that a new run must not have.
 }
 

@@ -32,6 +32,13 @@ func (p *Plan) isController(name string) bool {
 	return name == Controller && !host
 }
 
+// usesController reports whether a step runs on the controller, as a plugin does too, or takes a file from there.
+func (p *Plan) usesController(step *PlannedStep) bool {
+	runsThere := p.isController(step.On) || p.Hosts[step.On].isLocal || step.spec.Program != ""
+	takesFile := slices.ContainsFunc(step.bounds(), func(bound *boundStep) bool { return bound.readsController })
+	return step.Off == "" && (runsThere || takesFile)
+}
+
 // onMachine returns the words that follow a step's name in messages, as in " on controller". They are empty
 // for a step that runs on its own host.
 func onMachine(on string) string {

@@ -163,6 +163,28 @@ func (v stepView) ChecksStartOf(process string) bool {
 	})
 }
 
+func (v stepView) LaterUsesOfController() (inPlay, afterPlay int) {
+	plan := v.s.plan
+	isLater := false
+	for _, step := range stepsOn(v.s.h.name, v.s.play.Steps, v.s.play.Finally) {
+		if isLater && plan.usesController(step) {
+			inPlay++
+		}
+		isLater = isLater || step.ID == v.s.step.ID
+	}
+	isLater = false
+	for i := range plan.Plays {
+		play := &plan.Plays[i]
+		for _, step := range slices.Concat(play.Steps, play.Finally) {
+			if isLater && plan.usesController(&step) {
+				afterPlay++
+			}
+		}
+		isLater = isLater || play == v.s.play
+	}
+	return inPlay, afterPlay
+}
+
 func (v stepView) SureToFollow() (actions []Action) {
 	for _, later := range v.s.stepsAfter() {
 		if !v.s.isSurelyFollowedBy(later) {

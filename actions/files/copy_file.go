@@ -12,7 +12,6 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 
 	"certbook/actions/controller"
@@ -44,7 +43,7 @@ type CopyFile struct {
 	Merge    string   `yaml:"merge" enum:"|kubeconfig" doc:"kubeconfig: copy only the user entry of src into dest, and keep the rest of dest"`
 	User     string   `yaml:"user" examples:"[kubernetes-admin]" doc:"with merge: name of the entry in dest; by default the one whose certificate has the same common name and CA"`
 	Create   bool     `yaml:"create" default:"true" doc:"create dest if it does not exist; if false, skip it"`
-	Secret   bool     `yaml:"secret" doc:"allow a src with a private key, token or password to be copied between host and controller; the file then has mode 0600, unless mode gives another that is closed to others; if Certbook sees the secret in it, which it cannot in an archive, it must be below --exchange on the controller"`
+	Secret   bool     `yaml:"secret" doc:"allow a src with a private key, token or password to be copied between host and controller; a dest that is open to others then gets mode 0600, unless mode gives another that is closed to them; if Certbook sees the secret in it, which it cannot in an archive, it must be below --exchange on the controller"`
 	Optional bool     `yaml:"optional" doc:"if a copy fails, leave its dest unchanged and report a finding instead of failing"`
 
 	// Controller has the record of the files on the controller. actions.Registry sets its run directory.
@@ -56,12 +55,13 @@ type CopyFile struct {
 	failures  map[string]engine.Finding // why a user did not get an optional copy, which is not retried
 	cas       []*x509.Certificate       // of the cluster
 	context   string                    // of the administrator in src, if it is not the current one
-	fetches   *sync.Map                 // All steps of a run share it; see checkOtherHosts.
+	fetches   *fetches                  // All steps of a run share it.
 	pruned    []string                  // see Describe
 	workspace engine.Workspace
 
-	hasDirectory bool // The last Check has found that dest must be written, and that its directory exists.
-	replacesLink bool // dest on the controller was a symbolic link.
+	hasDirectory bool        // The last Check has found that dest must be written, and that its directory exists.
+	checked      destination // That Check has chosen the mode and the owner of dest.
+	replacesLink bool        // dest on the controller was a symbolic link.
 
 	// Deprecated: the workspace has the directories.
 	Save string
@@ -69,10 +69,10 @@ type CopyFile struct {
 
 // CopyFileSpec describes the action copy-file.
 func CopyFileSpec(exchange string) engine.Spec {
-	fetches := &sync.Map{}
+	shared := &fetches{last: map[fetchTarget]fetch{}}
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &CopyFile{Controller: record.Controller{Exchange: exchange}, exchange: exchange, fetches: fetches, workspace: w}
+			return &CopyFile{Controller: record.Controller{Exchange: exchange}, exchange: exchange, fetches: shared, workspace: w}
 		},
 		Verb:    "write",
 		Object:  "file",
@@ -82,6 +82,15 @@ func CopyFileSpec(exchange string) engine.Spec {
 merged, or fetched to the controller, are limited to 1 MiB. Missing directories are
 created, with mode 0755, or 0700 with users. In the home directory of owner, they
 belong to that user, if the user could have made them.
+
+No secret goes into a file that all users can read, unless mode says so. A
+kubeconfig in a home directory gets mode 0600, and goes to that user if root owns
+it. Any other such step is refused, unless it has secret: true. Certbook cannot see
+a secret in an archive, or in a file of the host that is larger than 1 MiB.
+
+A step is also refused if it creates a second manifest of a static pod, unless the
+name begins with a dot. So is a fetch that overwrites another host's different file,
+unless the hosts take turns and a later step of the play uses the controller.
 
 With merge: kubeconfig, dest may be a kubeconfig with several clusters: only the
 entry of the user in src (its certificate and key) is replaced, and an outdated or
@@ -164,6 +173,7 @@ func (a *CopyFile) MayRestart() []string {
 func (a *CopyFile) Describe() contract.Description {
 	return contract.Description{
 		Pruned: a.pruned, IsOptional: a.Optional, IsCheckedEarly: a.From != a.To, SparesProcesses: true,
+		ReadsController: a.From == "controller",
 	}
 }
 
@@ -190,10 +200,16 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 		return a.checkPull(ctx, p, src)
 	}
 	res.Findings, err = a.each(ctx, p, func(ctx context.Context, d destination) error {
-		have, differs, err := a.look(ctx, p, src, d)
-		switch {
-		case err != nil:
+		have, differs, err := a.look(ctx, p, src, &d)
+		if err != nil {
 			return refusal.Of(err, d.path)
+		}
+		if willExist := have != nil || a.Create; willExist && d.user == "" && !src.isYetToBeMade() {
+			if res.Warnings, err = lookup.CheckManifest(ctx, p, d.path, src.file.Data); err != nil {
+				return err
+			}
+		}
+		switch {
 		case !differs.isEmpty():
 			change := engine.Change{Subject: d.path, Path: d.path, From: differs.String(), To: a.newState()}
 			if d.user != "" { // no service reads a user's file
@@ -209,7 +225,7 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 			} else if lacks {
 				change.Why = display.Message("missing, and so is the directory %s", path.Dir(d.path))
 			} else {
-				a.hasDirectory = d.user == ""
+				a.hasDirectory, a.checked = d.user == "", d
 			}
 			if have != nil && have.Target != "" && d.user == "" {
 				change.Also = []string{have.Target}
@@ -217,16 +233,10 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 			if pods := a.MayRestart(); pods != nil && differs.content == isDifferent {
 				change.Why = differs.withContent(display.Message("different; the kubelet then restarts %s", pods[0])).String()
 			}
-			if have != nil {
-				a.warnOfClosedGroup(ctx, &change, have.Mode)
-			}
 			a.compare(ctx, p, &change, src, have, d)
 			res.Changes = append(res.Changes, change)
 		case a.written[d.path]:
 			res.Done = append(res.Done, engine.Change{Subject: d.path, To: a.newState()})
-		}
-		if willExist := have != nil || a.Create; willExist && d.user == "" && !src.isYetToBeMade() {
-			res.Warnings = lookup.StrayManifest(ctx, p, d.path, src.file.Data)
 		}
 		return nil
 	})
@@ -234,7 +244,7 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 }
 
 // look reads a destination and says why it must be replaced. It returns an error if it must be, but cannot.
-func (a *CopyFile) look(ctx context.Context, p engine.Probe, src source, d destination) (have *engine.File, differs mismatch, err error) {
+func (a *CopyFile) look(ctx context.Context, p engine.Probe, src source, d *destination) (have *engine.File, differs mismatch, err error) {
 	if !d.absent {
 		have, err = a.readFile(ctx, p.LookAs(d.user), d.path)
 	}
@@ -445,9 +455,11 @@ func (a *CopyFile) Apply(ctx context.Context, h engine.Host) error {
 	}
 	_, err = a.each(ctx, h, func(ctx context.Context, d destination) error {
 		var have *engine.File
-		if isDecided := a.hasDirectory && a.Merge == "" && a.Create; !isDecided { // Otherwise the host reads the old file as it saves it.
+		if isDecided := a.hasDirectory && a.Merge == "" && a.Create; isDecided { // The host reads the old file as it saves it.
+			d = a.checked
+		} else {
 			var differs mismatch
-			if have, differs, err = a.look(ctx, h, src, d); err != nil || differs.isEmpty() {
+			if have, differs, err = a.look(ctx, h, src, &d); err != nil || differs.isEmpty() {
 				return err
 			}
 		}
@@ -462,7 +474,7 @@ func (a *CopyFile) Apply(ctx context.Context, h engine.Host) error {
 }
 
 func (a *CopyFile) put(ctx context.Context, h engine.Host, src source, have *engine.File, d destination) error {
-	opt := engine.FileOptions{Mode: a.mode(), Owner: d.owner, Save: a.workspace.Replaced()}
+	opt := engine.FileOptions{Mode: d.mode, Owner: d.owner, Save: a.workspace.Replaced()}
 	asUser := h.ActAs(d.user)
 	if err := a.makeDirectory(ctx, h, have, d); err != nil {
 		return err

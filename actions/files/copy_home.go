@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"strings"
 
@@ -17,11 +18,12 @@ import (
 // destination is one place to copy to.
 type destination struct {
 	path    string
-	owner   string // "" to keep it; the user id for a file in a home directory
-	user    string // owner of the home directory, with whose rights the file is written
-	home    string // the user's home directory
-	blocked error  // why it cannot be written
-	absent  bool   // because there is no home directory
+	owner   string      // "" to keep it; the user id for a file in a home directory
+	mode    fs.FileMode // 0 to keep it; see chooseAccess
+	user    string      // owner of the home directory, with whose rights the file is written
+	home    string      // the user's home directory
+	blocked error       // why it cannot be written
+	absent  bool        // because there is no home directory
 }
 
 // each calls do for every destination. It stops at the first error, unless the copies are

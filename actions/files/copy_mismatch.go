@@ -42,25 +42,27 @@ func (d mismatch) String() string {
 	return strings.Join(parts, "; ")
 }
 
-// mismatchOnHost says why a destination must be replaced. have is nil if it does not exist.
-func (a *CopyFile) mismatchOnHost(ctx context.Context, p engine.Probe, src source, have *engine.File, d destination) (mismatch, error) {
-	if have == nil {
-		return mismatch{content: isMissing}, a.checkCanBecomeCopy(src, d)
-	}
-	content, err := a.wrongContent(ctx, p, src, have, d)
+// mismatchOnHost says why a destination must be replaced, and sets its mode. have is nil if it does not exist.
+func (a *CopyFile) mismatchOnHost(ctx context.Context, p engine.Probe, src source, have *engine.File, d *destination) (mismatch, error) {
+	content, err := a.wrongContent(ctx, p, src, have, *d)
 	if err != nil {
 		return mismatch{}, err
 	}
-	if have.Pending && content != "" { // Nobody knows which mode and owner the earlier step gives the file.
+	if err := a.chooseAccess(ctx, p, src, have, content != "", d); err != nil {
+		return mismatch{}, err
+	}
+	if have == nil || have.Pending && content != "" { // Nobody knows which mode and owner the earlier step gives the file.
 		return mismatch{content: content}, nil
 	}
-	differs, err := a.wrongAttributes(ctx, p, have, d)
+	differs, err := a.wrongAttributes(ctx, p, have, *d)
 	return differs.withContent(content), err
 }
 
-// wrongContent says how the content of an existing destination is wrong, or returns "".
+// wrongContent says how the content of a destination is wrong, or returns "".
 func (a *CopyFile) wrongContent(ctx context.Context, p engine.Probe, src source, have *engine.File, d destination) (string, error) {
 	switch {
+	case have == nil:
+		return isMissing, a.checkCanBecomeCopy(src, d)
 	case a.Merge == "kubeconfig" && examine.IsBlank(*have):
 		return "empty", a.checkCanBecomeCopy(src, d)
 	case have.Pending && a.Merge == "":

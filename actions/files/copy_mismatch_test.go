@@ -3,12 +3,9 @@ package files
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"testing"
 
-	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/node/nodetest"
-	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
 )
@@ -40,67 +37,4 @@ func TestAChangeNamesAllThatDiffers(t *testing.T) {
 			require.Equal(t, c.want, res.Changes[0].From, "to the %s", a.To)
 		}
 	}
-}
-
-func TestASecretWarnsBeforeItLocksAGroupOut(t *testing.T) {
-	for _, c := range []struct {
-		old, want os.FileMode
-		mode      string
-		warns     bool
-	}{
-		{old: 0o640, want: 0o600, warns: true},
-		{old: 0o640, want: 0o640, mode: "0640"},
-		{old: 0o640, want: 0o600, mode: "0600"},
-		{old: 0o644, want: 0o600},
-		{old: 0o400, want: 0o600},
-	} {
-		for _, to := range []string{"host", "controller"} {
-			h, at := nodetest.TempHost(t)
-			nodetest.Put(t, at("/src"), "new", 0o600)
-			nodetest.Put(t, at("/dest"), "old", c.old)
-			a := copyOf("/src", map[string]string{"host": "/dest", "controller": at("/dest")}[to])
-			a.To, a.Secret, a.Mode = to, true, c.mode
-			require.NoError(t, a.Validate())
-			res, err := a.Check(t.Context(), h)
-			require.NoError(t, err)
-			if c.warns {
-				require.Contains(t, res.Changes[0].Warnings[0], "add mode: 0640 to the step")
-			} else {
-				require.Empty(t, res.Changes[0].Warnings, "%+v", c)
-			}
-			nodetest.RunStep(t, a, h)
-			info, err := os.Stat(at("/dest"))
-			require.NoError(t, err)
-			require.Equal(t, c.want, info.Mode())
-		}
-	}
-}
-
-// inBatch is a host of a run that works on m1 and m2 at once.
-type inBatch struct {
-	engine.Probe
-	inrun.Outside
-	name    string
-	isAhead bool
-}
-
-func (p inBatch) RunView() inrun.View       { return p }
-func (p inBatch) IsAhead() bool             { return p.isAhead }
-func (p inBatch) Entry() (string, []string) { return p.name, nil }
-func (p inBatch) StartedHosts() []string    { return []string{"m1", "m2"} }
-
-func TestLookingAheadFetchesNothing(t *testing.T) {
-	spec, dest := CopyFileSpec(""), filepath.Join(t.TempDir(), "name")
-	check := func(name string, isAhead bool) error {
-		h, at := nodetest.TempHost(t)
-		nodetest.Put(t, at("/name"), name, 0o644)
-		a := spec.New(engine.Workspace{Run: "run", Step: "fetch"}).(*CopyFile)
-		a.Src, a.Dest, a.From, a.To, a.Create = "/name", dest, "host", "controller", true
-		res, err := a.Check(t.Context(), inBatch{Probe: h, name: name, isAhead: isAhead})
-		require.Empty(t, res.Warnings)
-		return err
-	}
-	require.NoError(t, check("m2", true))
-	require.NoError(t, check("m1", false))
-	require.ErrorContains(t, check("m2", false), "several hosts write")
 }

@@ -38,7 +38,7 @@ func wrongOwner(f *engine.File, wanted string) string {
 // wrongAttributes says how the mode and the owner of a file are wrong. It asks the host for what reading the file does
 // not tell, unless the step has just set that.
 func (a *CopyFile) wrongAttributes(ctx context.Context, p engine.Probe, have *engine.File, d destination) (mismatch, error) {
-	wrong := mismatch{mode: a.wrongMode(have.Mode), owner: wrongOwner(have, d.owner)}
+	wrong := mismatch{mode: wrongMode(have.Mode, d.mode), owner: wrongOwner(have, d.owner)}
 	if a.written[d.path] || have.Pending {
 		return wrong, nil
 	}
@@ -59,9 +59,9 @@ func (a *CopyFile) wrongAttributes(ctx context.Context, p engine.Probe, have *en
 			wrong.owner = fmt.Sprintf("owned by %s, not %s", ownerOf(have, d.owner), d.owner)
 		}
 	}
-	isProgram := a.mode()&0o111 != 0
+	isProgram := d.mode&0o111 != 0
 	if isProgram && wrong.mode == "" {
-		isPlain, err := passes("-perm", fmt.Sprintf("%o", a.mode()))
+		isPlain, err := passes("-perm", fmt.Sprintf("%o", d.mode))
 		if err != nil {
 			return wrong, err
 		}

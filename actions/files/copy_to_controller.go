@@ -1,13 +1,13 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"certbook/actions/controller"
@@ -30,20 +30,21 @@ func (a *CopyFile) checkPull(ctx context.Context, p engine.Probe, src source) (r
 			return res, err
 		}
 	}
-	if res.Warnings, err = a.checkOtherHosts(p, src); err != nil {
-		return res, err
-	}
-	res.Findings, err = a.each(ctx, p, func(context.Context, destination) error {
-		differs, err := a.mismatchOnController(src)
-		if err != nil || differs.isEmpty() {
+	res.Findings, err = a.each(ctx, p, func(ctx context.Context, d destination) error {
+		if _, err := os.Stat(a.Dest); !a.Create && isAbsent(err) {
+			return nil
+		}
+		differs, err := a.mismatchOnController(ctx, p, src, &d)
+		if err != nil {
 			return refusal.Of(err, a.Dest)
 		}
+		if res.Warnings, err = a.checkOtherHosts(p, src); err != nil || differs.isEmpty() {
+			return err
+		}
+		a.checked = d
 		info, err := os.Lstat(a.Dest)
 		a.replacesLink = err == nil && info.Mode()&fs.ModeSymlink != 0
 		res.Changes = []engine.Change{{Subject: a.Dest + " on the controller", Object: fetchedFile, Controller: controller.Abs(a.Dest), From: differs.String(), To: "as in " + a.Src}}
-		if old, err := os.Stat(a.Dest); err == nil {
-			a.warnOfClosedGroup(ctx, &res.Changes[0], old.Mode())
-		}
 		a.notePruned(a.oldCopies(p))
 		return nil
 	})
@@ -71,21 +72,23 @@ func (a *CopyFile) oldCopies(p engine.Probe) []record.OldCopy {
 	return a.Controller.OldCopies(record.Fetched{Limits: limits, Origin: origin, Path: controller.Abs(a.Dest)})
 }
 
-// mismatchOnController says why dest must be written.
-func (a *CopyFile) mismatchOnController(src source) (mismatch, error) {
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+}
+
+// mismatchOnController says why dest must be written, and sets its mode.
+func (a *CopyFile) mismatchOnController(ctx context.Context, p engine.Probe, src source, d *destination) (mismatch, error) {
 	info, err := os.Stat(a.Dest)
-	isAbsent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 	switch {
-	case isAbsent && !a.Create:
-		return mismatch{}, nil
-	case isAbsent:
-		return mismatch{content: isMissing}, lookup.CheckDirectoryOnController("dest", filepath.Dir(a.Dest))
+	case isAbsent(err):
+		return mismatch{content: isMissing}, cmp.Or(
+			lookup.CheckDirectoryOnController("dest", filepath.Dir(a.Dest)), a.chooseAccess(ctx, p, src, nil, true, d))
 	case err != nil:
 		return mismatch{}, fmt.Errorf("dest: %w", err)
 	case info.IsDir():
 		return mismatch{}, display.Errorf("dest: %s on the controller is a directory; add the name of the file", a.Dest)
 	}
-	differs := mismatch{mode: a.wrongMode(info.Mode())}
+	var differs mismatch
 	switch data, err := controller.Read(a.Dest); {
 	case err != nil:
 		return mismatch{}, fmt.Errorf("dest: %w", err)
@@ -94,41 +97,9 @@ func (a *CopyFile) mismatchOnController(src source) (mismatch, error) {
 	case controller.HashOf(data) != src.hash:
 		differs.content = isDifferent
 	}
-	return differs, nil
-}
-
-// fetch is the copy of a host's file to the controller.
-type fetch struct {
-	record.Origin
-	hash    string
-	started []string // the hosts of its batch, and of the earlier ones
-}
-
-// checkOtherHosts finds out whether another host copies other content to the same file. Hosts that take turns may
-// each use the file before the next one comes, so that is only a warning.
-func (a *CopyFile) checkOtherHosts(p engine.Probe, src source) (warnings []string, err error) {
-	own := fetch{Origin: record.OriginOf(a.workspace, p), hash: src.hash, started: inrun.Of(p).StartedHosts()}
-	if isInRun := own.started != nil; !isInRun || a.fetches == nil {
-		return nil, nil
-	}
-	if inrun.Of(p).IsAhead() { // The host may fetch other content in its turn, or none.
-		return nil, nil
-	}
-	if src.file.Pending {
-		own.hash = ""
-	}
-	stored, _ := a.fetches.LoadOrStore(controller.Abs(a.Dest), own)
-	first := stored.(fetch)
-	knowsBoth := first.hash != "" && own.hash != ""
-	if first.Host == own.Host || knowsBoth && first.hash == own.hash {
-		return nil, nil
-	}
-	clash := display.Errorf("dest: several hosts write %s on the controller, so only one of their files would remain; "+
-		"put ${host.name} into dest, or give the step once: true", a.Dest)
-	if isAtOnce := first.Step == own.Step && slices.Contains(first.started, own.Host); isAtOnce && knowsBoth {
-		return nil, refusal.Of(clash)
-	}
-	return []string{clash.Error()}, nil
+	err = a.chooseAccess(ctx, p, src, &engine.File{Mode: info.Mode()}, differs.content != "", d)
+	differs.mode = wrongMode(info.Mode(), d.mode)
+	return differs, err
 }
 
 // pull copies the host's file to the controller, atomically.
@@ -139,7 +110,7 @@ func (a *CopyFile) pull(ctx context.Context, h engine.Host) error {
 	}
 	_, err = a.each(ctx, h, func(context.Context, destination) error {
 		old := a.oldCopies(h)
-		if err := a.Controller.Write(record.OriginOf(a.workspace, h), a.Dest, data, a.mode(), a.Secret); err != nil {
+		if err := a.Controller.Write(record.OriginOf(a.workspace, h), a.Dest, data, a.checked.mode, a.Secret); err != nil {
 			return fmt.Errorf("dest on the controller: %w", err)
 		}
 		a.notePruned(old)

@@ -47,6 +47,7 @@ type GenKubeconfig struct {
 
 	// The first Check decides these.
 	onlyCAIsWrong  bool      // The certificate is good, so only the copy of the CA is replaced.
+	closing        closing   // The file is open to other users.
 	lacksDirectory bool      // The directory of the file has to be made.
 	remoteSigner   signer.CA // Its Host is nil unless another master signs.
 	warnings       []string  // They say what was guessed.
@@ -87,6 +88,10 @@ In a file with several users or clusters, in YAML or JSON, only the step's own e
 changes. That is the user whose certificate has the common name and is signed by
 this cluster's CA. If the step cannot tell which entry is its own, or cannot edit
 it, it fails. A token beside the certificate stays.
+
+A file in a home directory that all users can read gets mode 0600, and goes to that
+user if root owns it. Elsewhere, the step refuses to put a new key into such a file,
+unless that is one of kubeadm's own.
 
 For kubelet, the node's name is taken from the existing certificate, never from
 the hostname. If kubelet.conf embeds a certificate or refers to another one, but
@@ -152,6 +157,9 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	res, err := a.checkExisting(ctx, p, old, layout, now)
 	if err != nil {
 		return res, err
+	}
+	if err := a.checkAccess(ctx, p, old, &res); err != nil {
+		return engine.Result{}, err
 	}
 	res.Warnings = slices.Concat(res.Warnings, a.warnOfUser(old), a.warnOfUnusedArguments(ctx, p, old, layout), lookup.StrayManifest(ctx, p, a.path(), nil))
 	return res, nil
@@ -334,6 +342,11 @@ func (a *GenKubeconfig) Apply(ctx context.Context, h engine.Host) error {
 // renew does the least that helps: it replaces the copy of the CA, makes kubelet.conf refer to an
 // existing valid certificate, or generates a new one.
 func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.Layout, old existingKubeconfig) error {
+	if a.closing.options.Mode != 0 {
+		if err := a.files.SetAccess(ctx, h, a.path(), a.closing.options); err != nil || a.closing.isOnlyChange {
+			return err
+		}
+	}
 	if a.onlyCAIsWrong {
 		if done, err := a.replaceCA(ctx, h, layout, old); done || err != nil {
 			return err

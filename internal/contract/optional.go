@@ -105,6 +105,9 @@ type Description struct {
 	// if only other arguments can mend it.
 	IsCheckedEarly bool
 
+	// ReadsController is set if the step takes a file from the controller.
+	ReadsController bool
+
 	// RestartsEachTime is set if Check cannot tell from the host whether the restart has already happened. If the
 	// connection is lost during the step, a resumed run asks before it repeats that.
 	RestartsEachTime bool

@@ -81,6 +81,10 @@ type View[Probe, Action, Change any] interface {
 	// ChecksStartOf reports whether a later step makes sure that a process starts again, before it restarts that.
 	ChecksStartOf(process string) bool
 
+	// LaterUsesOfController counts the later steps that run on the controller, or may read one of its files.
+	// inPlay counts those that the step's play has for its host, and afterPlay those of all later plays.
+	LaterUsesOfController() (inPlay, afterPlay int)
+
 	// SureToFollow returns the actions of the later steps that the play is sure to run on the host, as far as their
 	// arguments are known. An action may then refuse to begin what one of these could not complete.
 	SureToFollow() []Action
@@ -177,6 +181,9 @@ func (Outside[_, _, _]) HasAction(string) bool { return false }
 
 // ChecksStartOf implements [View].
 func (Outside[_, _, _]) ChecksStartOf(string) bool { return false }
+
+// LaterUsesOfController implements [View].
+func (Outside[_, _, _]) LaterUsesOfController() (int, int) { return 0, 0 }
 
 // SureToFollow implements [View].
 func (Outside[_, Action, _]) SureToFollow() []Action { return nil }

@@ -83,6 +83,12 @@ func (f *Files) Write(ctx context.Context, h engine.Host, dst string, data []byt
 	return keepingHardLinks(ctx, h, []string{dst}, func() error { return f.saving().Write(ctx, h, dst, data, opt) })
 }
 
+// SetAccess replaces a file with a copy that has another mode or owner. Its hard links keep the old file, so that
+// they do not get a key that is written next.
+func (f *Files) SetAccess(ctx context.Context, h engine.Host, file string, opt engine.FileOptions) error {
+	return f.saving().Install(ctx, h, file, file, opt)
+}
+
 // Remove removes a file, and saves it.
 func (f *Files) Remove(ctx context.Context, h engine.Host, file string) error {
 	if err := f.check(ctx, h, credentials.Edit{Path: file, Remove: true}); err != nil {

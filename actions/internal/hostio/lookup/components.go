@@ -1,15 +1,12 @@
 package lookup
 
 import (
-	"context"
 	"path"
 	"slices"
 	"strings"
 
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
-	"certbook/actions/node"
-	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -49,30 +46,4 @@ func isMistakenFor(name string, m kube.Manifest, nodeName string) bool {
 	}
 	short := func(name string) string { return strings.TrimPrefix(strings.TrimPrefix(name, "kube"), "-") }
 	return schema.Suggest(short(name), []string{short(m.Component)}) != ""
-}
-
-// StrayManifest warns of a file in the directory of the manifests that is no static pod of its own. data is nil if
-// the file is certainly no manifest. The host is only asked if the path or the content suggests that directory.
-func StrayManifest(ctx context.Context, p engine.Probe, file string, data []byte) (warnings []string) {
-	file = path.Clean(file)
-	dir, name := path.Dir(file), path.Base(file)
-	pod, notPod := kube.ParseManifest(file, data)
-	kubeletIgnores := strings.HasPrefix(name, ".")
-	if kubeletIgnores || notPod != nil && !strings.Contains(path.Base(dir), "manifests") {
-		return nil
-	}
-	layout, err := node.Survey(ctx, p)
-	if err != nil || path.Clean(layout.ManifestsDir) != dir { // A host that is no node has no such directory.
-		return nil
-	}
-	if notPod != nil {
-		return []string{display.Message("the kubelet reads every file in %s, and %s is no manifest of a pod; write it to another directory", dir, name)}
-	}
-	for _, other := range layout.Pods.Manifests {
-		if other.Path != file && other.Pod == pod.Pod && other.Namespace == pod.Namespace {
-			return []string{display.Message("the kubelet reads every file in %s, and may run the pod %s from %s or from %s; keep copies in another directory",
-				dir, pod.Pod, name, path.Base(other.Path))}
-		}
-	}
-	return nil
 }

@@ -37,11 +37,6 @@
   earlier: {id: write, action: write-file, with: {dest: /srv/file, text: new}}
   with: {src: /srv/file, dest: /srv/copy}
   judge: has srv/copy new
-- name: hosts fetch to one file in turn
-  play: "hosts: masters, serial: 1"
-  with: {src: /etc/hostname, to: controller, dest: name}
-  repeats: true
-  warns: ${host.name}
 - name: hosts fetch to one file at once
   play: "hosts: masters"
   with: {src: /etc/hostname, to: controller, dest: name}
@@ -52,7 +47,35 @@
   judge: cmp etc/kubernetes/pki/ca.crt ../controller/ca.crt
 - name: a second manifest
   with: {src: /etc/kubernetes/manifests/etcd.yaml, dest: /etc/kubernetes/manifests/etcd.yaml.bak}
-  warns: may run the pod etcd from etcd.yaml.bak or from etcd.yaml
+  refused: two manifests of the pod etcd, etcd.yaml and etcd.yaml.bak
+- name: a second manifest through a link
+  given: ln -s ../etc/kubernetes/manifests srv/pods
+  with: {src: /etc/kubernetes/manifests/etcd.yaml, dest: /srv/pods/etcd.bak}
+  refused: two manifests of the pod etcd
+- name: a second manifest in the place of a note
+  given: put etc/kubernetes/manifests/note old
+  with: {src: /etc/kubernetes/manifests/etcd.yaml, dest: /etc/kubernetes/manifests/note}
+  refused: two manifests of the pod etcd
+- name: a damaged manifest is repaired from its copy
+  given: |
+    cd etc/kubernetes/manifests; put mine.yaml damaged
+    put mine.bak '{apiVersion: v1, kind: Pod, metadata: {name: mine}, spec: {containers: [{name: mine}]}}'
+  with: {src: /etc/kubernetes/manifests/mine.bak, dest: /etc/kubernetes/manifests/mine.yaml}
+  warns: may run the pod mine from mine.yaml or from mine.bak
+- name: a kubeconfig into an open file
+  given: put srv/config old
+  with: {src: /etc/kubernetes/admin.conf, dest: /srv/config}
+  refused: all users can read /srv/config
+  then: {with: {src: /etc/kubernetes/admin.conf, dest: /srv/config, mode: 0640}, judge: stat_is %a srv/config 640}
+- name: an open kubeconfig in a home is closed, although it is up to date
+  given: mkdir root/.kube; cp etc/kubernetes/admin.conf root/.kube/config; chmod 644 root/.kube/config
+  with: {src: /etc/kubernetes/admin.conf, dest: .kube/config, users: [root], merge: kubeconfig}
+  judge: stat_is %a root/.kube/config 600
+- name: the user of a home can still read a kubeconfig that root has left there
+  full: true
+  given: put home/jane/.kube/config old; chown 4711 home/jane
+  with: {src: /etc/kubernetes/admin.conf, dest: /home/jane/.kube/config}
+  judge: stat_is %a:%u home/jane/.kube/config 600:4711
 - name: a hidden file among the manifests
   with: {src: /etc/kubernetes/manifests/etcd.yaml, dest: /etc/kubernetes/manifests/.etcd.yaml}
   judge: test -s etc/kubernetes/manifests/.etcd.yaml

@@ -26,7 +26,7 @@
 - action: copy-file
   name: a key that a service reads through its group
   given: put srv/key old; chown 0:6 srv/key; chmod 640 srv/key; put srv/theirs one
-  with: {src: /etc/kubernetes/pki/apiserver.key, dest: /srv/key, secret: true, mode: 0640}
+  with: {src: /etc/kubernetes/pki/apiserver.key, dest: /srv/key, secret: true}
   judge: cmp etc/kubernetes/pki/apiserver.key srv/key
   foreign: stat -c %a:%u:%g srv/key; cat srv/theirs
   change: put srv/theirs two

@@ -80,9 +80,24 @@
   undone: test ! -e srv/ci
 - name: a link
   full: true
-  given: put srv/real damaged; ln -s real srv/link
+  given: put srv/real damaged; chmod 640 srv/real; ln -s real srv/link
   with: {name: ci, client_name: ci, path: /srv/link}
   judge: test -L srv/link; subject_is srv/real CN=ci
+- {name: an open file, given: put srv/ci damaged, with: {name: ci, client_name: ci, path: /srv/ci}, refused: sudo chmod o= /srv/ci}
+- name: an open file in a home
+  full: true
+  given: put home/ops/.kube/config damaged
+  with: {name: ci, client_name: ci, path: /home/ops/.kube/config}
+  judge: stat_is %a home/ops/.kube/config 600; subject_is home/ops/.kube/config CN=ci
+  then:
+    given: chmod 644 home/ops/.kube/config; cp home/ops/.kube/config ../before
+    with: {name: ci, client_name: ci, path: /home/ops/.kube/config}
+    judge: stat_is %a home/ops/.kube/config 600; cmp home/ops/.kube/config ../before
+- name: an open file of kubeadm
+  full: true
+  given: cp etc/kubernetes/scheduler.conf ../before; chmod 644 etc/kubernetes/scheduler.conf
+  with: {name: scheduler, signer: certbook}
+  judge: stat_is %a etc/kubernetes/scheduler.conf 644; ! cmp etc/kubernetes/scheduler.conf ../before
 - name: among the manifests
   full: true
   with: {name: ci, client_name: ci, path: /etc/kubernetes/manifests/ci.conf}
