@@ -235,6 +235,22 @@ func (v stepView) MayFollow(ctx context.Context, like Action, outputs any) (acti
 	return actions, complete
 }
 
+func (v stepView) MayRunProgram(ctx context.Context, outputs any) bool {
+	s := v.s.source()
+	f := s.newForesight(s.laterSteps())
+	defer f.forget()
+	f.assume(s, &stepResult{status: StatusOK, outputs: outputs})
+	for _, later := range f.later {
+		if effect := later.bound().effect; later.step.spec.Watch == nil || effect == Reads || effect == Waits {
+			continue
+		}
+		if err := f.check(ctx, later); err != nil || len(f.result(later).changes) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 func (v stepView) MayChangeOtherwise(ctx context.Context, outputs any, actions ...string) bool {
 	s := v.s.source()
 	f := s.newForesight(s.laterSteps())

@@ -100,6 +100,10 @@ type View[Probe, Action, Change any] interface {
 	// MayChangeOtherwise reports whether a later step may change something, or run a command that does more than read.
 	// Steps with the named actions only count if an overlay has inserted them. outputs is as for MayFollow.
 	MayChangeOtherwise(ctx context.Context, outputs any, actions ...string) bool
+
+	// MayRunProgram reports whether a later step may run a command or a plug-in that changes something. outputs is as
+	// for MayFollow.
+	MayRunProgram(ctx context.Context, outputs any) bool
 }
 
 // Past is what the attempts that a run resumes have done on a host. It names steps as engine.Workspace does.
@@ -193,6 +197,9 @@ func (Outside[_, Action, _]) ActionNamed(string) (none Action) { return none }
 
 // MayChangeOtherwise implements [View].
 func (Outside[_, _, _]) MayChangeOtherwise(context.Context, any, ...string) bool { return false }
+
+// MayRunProgram implements [View].
+func (Outside[_, _, _]) MayRunProgram(context.Context, any) bool { return false }
 
 // MayFollow implements [View].
 func (Outside[_, Action, _]) MayFollow(context.Context, Action, any) ([]Action, bool) {
