@@ -10,6 +10,7 @@ import (
 	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
@@ -114,7 +115,11 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (res engine.Res
 		out.OnlyOthers = true
 		res.Outputs = out
 		if hasNoList := a.Others.Host == ""; hasNoList {
-			res.Warnings = []string{display.Message("only_others is set without others, so nothing is checked")}
+			unchecked := display.Errorf("only_others is set without others, so nothing is checked")
+			if !inrun.Of(p).MustGoOn() {
+				return res, refusal.Of(unchecked)
+			}
+			res.Warnings = []string{unchecked.Error()}
 		}
 	} else if res, err = a.checkKubernetes(ctx, p); err != nil {
 		return res, err

@@ -30,4 +30,4 @@
     only_others: true
     final: true
   warns: site.crt
-- {name: only others without any, with: {only_others: true}, warns: nothing is checked}
+- {name: only others without any, with: {only_others: true}, refused: nothing is checked}
