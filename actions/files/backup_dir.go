@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/backups"
-	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/retention"
@@ -30,7 +29,7 @@ import (
 type BackupDir struct {
 	Src  string `yaml:"src" required:"true" examples:"[/etc/kubernetes]" doc:"the directory to copy"`
 	Dest string `yaml:"dest" required:"true" examples:"[/var/backups/certbook]" doc:"the directory for all backups; the copy is DEST/RUN/SRC, with each / in SRC replaced by @; if another host has taken RUN, this one gets RUN@HOST"`
-	Run  string `yaml:"run" default:"${run.id}" doc:"name of the subdirectory for this run; names must sort by time, and an existing backup is never replaced"`
+	Run  string `yaml:"run" default:"${run.id}" doc:"name of the subdirectory for this run. A backup is never replaced: if another run has made one with this name, and src has changed since, the new one goes to RUN.ID, with the ID of this run"`
 	Keep int    `yaml:"keep" default:"10" doc:"how many backups of src to keep, including this one; 0 for no limit"`
 
 	KeepFor schema.Duration `yaml:"keep_for" default:"90d" doc:"how long to keep backups, which contain private keys; 0 for no limit"`
@@ -39,10 +38,11 @@ type BackupDir struct {
 
 	workspace engine.Workspace
 	warnings  []string // The first Check finds them.
+	name      string   // It is Run, or the name beside it if another run has taken that.
 	dir       string   // It is the directory of the run that the host has, or would get.
 	isClaimed bool     // Reserve has made sure that no other host gets dir.
 	made      bool
-	isReused  bool     // An earlier attempt has made the copy, and was rolled back.
+	isReused  bool     // The copy exists, and the step is only applied to have the later commands watched.
 	grown     []string // files that grew while they were copied
 }
 
@@ -115,15 +115,12 @@ func (a *BackupDir) Validate() error {
 	return refusal.ForNewRuns(cmp.Or(lookup.CheckLiteral("src", a.Src), lookup.CheckLiteral("dest", a.Dest)))
 }
 
-func (a *BackupDir) runDir() string { return cmp.Or(a.dir, path.Join(a.Dest, a.Run)) }
+func (a *BackupDir) runName() string { return cmp.Or(a.name, a.Run) }
+
+func (a *BackupDir) runDir() string { return cmp.Or(a.dir, path.Join(a.Dest, a.runName())) }
 
 func (a *BackupDir) target() string {
-	return path.Join(a.runDir(), nameOfBackup(a.Src))
-}
-
-// nameOfBackup returns the name that the copy of a directory has in the directory of a run.
-func nameOfBackup(dir string) string {
-	return strings.ReplaceAll(strings.Trim(path.Clean(dir), "/"), "/", "@")
+	return path.Join(a.runDir(), backups.NameOf(a.Src))
 }
 
 // partial is the temporary path of the copy.
@@ -133,7 +130,7 @@ func (a *BackupDir) partial() string {
 
 // Check implements engine.Action. A directory with the target's name is a complete backup.
 func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	hasSource, hasCopy, err := a.findCopy(ctx, p)
+	hasSource, hasCopy, err := a.locate(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
 	}
@@ -146,14 +143,12 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		return engine.Result{}, err
 	}
 	if !a.made {
-		if a.warnings, err = a.warnOfArguments(ctx, p, hasCopy); err != nil {
+		if a.warnings, err = a.warnOfContent(ctx, p); err != nil {
 			return engine.Result{}, err
 		}
 	}
 	warnings = append(warnings, a.warnings...)
 
-	// Only a step that is applied has the later commands watched. So it is applied again after its rollback.
-	a.isReused = hasCopy && slices.Contains(inrun.Of(p).Resumed().RolledBack, a.workspace.Step)
 	if !hasCopy || a.isReused && !a.made {
 		return engine.Result{Outputs: out, Warnings: warnings, Changes: a.changes()}, nil
 	}
@@ -168,7 +163,9 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	for _, name := range a.grown {
 		res.Warnings = append(res.Warnings, fmt.Sprintf("%s grew while it was copied, and is not in the backup", path.Join(a.Src, name)))
 	}
-	if a.made {
+	if a.isReused {
+		res.Done = []engine.Change{{Subject: a.Src, Backup: a.target(), To: a.describeReuse()}}
+	} else if a.made {
 		now, err := p.Now(ctx)
 		if err != nil {
 			return res, err
@@ -178,30 +175,17 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	return res, nil
 }
 
-// findCopy chooses the directory of the run, and reports whether the source and this host's copy exist.
-func (a *BackupDir) findCopy(ctx context.Context, p engine.Probe) (hasSource, hasCopy bool, err error) {
-	isOwn := a.isClaimed
-	if !isOwn {
-		if a.dir, isOwn, err = backups.Find(ctx, p, a.Dest, a.Run); err != nil {
-			return false, false, err
-		}
+func (a *BackupDir) changes() []engine.Change {
+	change := engine.Change{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
+		Why: display.Message("as a copy for recovering manually"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}
+	if a.isReused {
+		change.To = a.describeReuse()
 	}
-	exists, err := exist(ctx, p, a.Src, a.target())
-	if err != nil {
-		return false, false, err
-	}
-	hasSource, hasCopy = exists[0], exists[1]
-	if hasCopy && !isOwn { // Either an earlier release has made it, or another host since the marks were read.
-		before := a.dir
-		a.dir, _, err = backups.Find(ctx, p, a.Dest, a.Run)
-		hasCopy = a.dir == before
-	}
-	return hasSource, hasCopy, err
+	return []engine.Change{change}
 }
 
-func (a *BackupDir) changes() []engine.Change {
-	return []engine.Change{{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
-		Why: display.Message("as a copy for recovering manually"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}}
+func (a *BackupDir) describeReuse() string {
+	return display.Message("already copied to %s", a.target())
 }
 
 // noDirectory returns the refusal for an argument that names no directory of the host.
@@ -255,7 +239,7 @@ func (a *BackupDir) Reserve(ctx context.Context, h engine.Host) ([]engine.Change
 	if err := a.Rehearse(ctx, h); err != nil {
 		return nil, err
 	}
-	dir, err := backups.Claim(ctx, h, a.Dest, a.Run)
+	dir, err := backups.Claim(ctx, h, a.Dest, a.runName())
 	if err != nil {
 		return nil, err
 	}
@@ -280,7 +264,7 @@ func (a *BackupDir) Apply(ctx context.Context, h engine.Host) error {
 	if err := a.prove(ctx, h, temp); err != nil {
 		return err
 	}
-	description, err := json.Marshal(record.Backup{Source: path.Clean(a.Src), Copy: a.target(), LeaveOut: a.LeaveOut})
+	description, err := json.Marshal(record.Backup{Source: path.Clean(a.Src), Copy: a.target(), LeaveOut: a.LeaveOut, Run: a.operation(h)})
 	if err != nil {
 		return err
 	}
@@ -297,7 +281,7 @@ func oldBackups(ctx context.Context, p engine.Probe, action engine.Action, _ str
 	}
 	old, err := retention.Find(ctx, p, retention.Request{
 		Limits: record.Limits{Keep: a.Keep, KeepFor: a.KeepFor.Std()},
-		Parent: a.Dest, Run: a.Run, Backup: nameOfBackup(a.Src),
+		Parent: a.Dest, Run: a.runName(), First: a.Run, Backup: backups.NameOf(a.Src),
 	})
 	return path.Clean(a.Dest), old.Dirs, err
 }
@@ -386,7 +370,7 @@ func (a *BackupDir) prove(ctx context.Context, h engine.Host, backup string) err
 func (a *BackupDir) Revert(ctx context.Context, h engine.Host) error {
 	if !a.made {
 		var err error
-		if a.dir, _, err = backups.Find(ctx, h, a.Dest, a.Run); err != nil {
+		if a.dir, _, err = backups.Find(ctx, h, a.Dest, a.runName()); err != nil {
 			return err
 		}
 		_, err = h.Exec(ctx, engine.Command{Argv: []string{"rm", "-rf", "--", h.Path(a.partial())}})

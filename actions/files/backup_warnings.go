@@ -3,7 +3,6 @@ package files
 import (
 	"cmp"
 	"context"
-	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -11,9 +10,7 @@ import (
 
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/kube"
-	"certbook/actions/replaced"
 	"certbook/engine"
-	"certbook/engine/history"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -25,19 +22,6 @@ var (
 	keysOfKubeadm = []string{"ca.key", "front-proxy-ca.key", "sa.key"}
 	keysOfCAs     = slices.Concat(keysOfKubeadm, []string{"ca-key.pem"})
 )
-
-func (a *BackupDir) warnOfArguments(ctx context.Context, p engine.Probe, backupExists bool) ([]string, error) {
-	warnings, err := a.warnOfContent(ctx, p)
-	if err != nil || history.IsID(a.Run) { // If a backup with the ID of a run exists, that run has made it.
-		return warnings, err
-	}
-	warnOfName := a.warnOfForeignDirectory
-	if backupExists {
-		warnOfName = a.warnOfStaleBackup
-	}
-	more, err := warnOfName(ctx, p)
-	return append(warnings, more...), err
-}
 
 // warnOfContent names the keys of CAs that are copied, and the entries of leave_out that match nothing.
 func (a *BackupDir) warnOfContent(ctx context.Context, p engine.Probe) (warnings []string, err error) {
@@ -73,34 +57,6 @@ func (a *BackupDir) warnOfContent(ctx context.Context, p engine.Probe) (warnings
 		}
 	}
 	return warnings, nil
-}
-
-// warnOfStaleBackup says that the backup with the name in the argument run is no copy of what src has now.
-func (a *BackupDir) warnOfStaleBackup(ctx context.Context, p engine.Probe) ([]string, error) {
-	copied, live, err := a.readTrees(ctx, p, a.target())
-	if err != nil {
-		return nil, err
-	}
-	differing := map[string]bool{}
-	for _, c := range append(difference(live, copied), difference(copied, live)...) {
-		differing[c.Subject] = true
-	}
-	if len(differing) == 0 {
-		return nil, nil
-	}
-	const mostNamed = 3
-	return []string{display.Message("no backup is made, because %s exists, although it differs from %s in %s; leave out the argument run to get one in each run",
-		a.target(), a.Src, display.Names(slices.Sorted(maps.Keys(differing)), mostNamed))}, nil
-}
-
-// warnOfForeignDirectory says that the argument run names a directory that Certbook has not made.
-func (a *BackupDir) warnOfForeignDirectory(ctx context.Context, p engine.Probe) ([]string, error) {
-	dir := record.Pattern(a.runDir()) + "/"
-	found, err := p.ReadFiles(ctx, dir, dir+replaced.Marker)
-	if isUnmarked := len(found) == 1; !isUnmarked {
-		return nil, err
-	}
-	return []string{display.Message("%s exists already, and when the backup is old, all else in there will be removed with it; choose another name in run", a.runDir())}, nil
 }
 
 // warnOfLostAttributes names the entries whose copies lack their attributes, as with a cp that was built without them.

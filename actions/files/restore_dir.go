@@ -37,7 +37,7 @@ func RestoreDirSpec() engine.Spec {
 		Doc: `Compares both trees by hash, mode and owner, and replaces the files that differ, each atomically. ` +
 			`They get the ACLs and extended attributes that they have in the backup. ` +
 			`Restored files get the current time, so that restart-container restarts the processes that read them. ` +
-			`Files that are not in the backup are not removed. It refuses to change the data of a running etcd, ` +
+			`Files that are not in the backup are not removed. It refuses an empty src. It also refuses to change the data of a running etcd, ` +
 			`and to replace a directory by the backup that another host has made of it. ` +
 			`A file that a process has open for writing stays as it is, and is reported.`,
 		Example: `- id: restore
@@ -83,10 +83,12 @@ func (a *RestoreDir) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	if !exists[1] {
 		return engine.Result{}, noDirectory(ctx, p, "dest", a.Dest)
 	}
-	if err := a.checkLevel(ctx, p); err != nil {
+	warnings, err := a.checkLevel(ctx, p)
+	if err != nil {
 		return engine.Result{}, err
 	}
 	_, res, err := a.compare(ctx, p)
+	res.Warnings = append(warnings, res.Warnings...)
 	return res, err
 }
 
@@ -115,6 +117,10 @@ func (a *RestoreDir) Rehearse(ctx context.Context, p engine.Probe) error {
 func (a *RestoreDir) compare(ctx context.Context, p engine.Probe) (replacements []record.Replacement, res engine.Result, err error) {
 	want, have, err := a.readTrees(ctx, p)
 	if err != nil {
+		return nil, res, err
+	}
+	if isEmpty(want) {
+		res.Warnings, err = a.refuseEmpty(p)
 		return nil, res, err
 	}
 	if res.Warnings, err = a.warnOfContent(ctx, p, want); err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/backups"
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
@@ -21,7 +22,8 @@ import (
 // DEST/RUN. Where that mark is shows whether src is above a backup, or is one or a part of one.
 
 // checkLevel refuses a src whose files would land beside the damaged ones, or are those of another host.
-func (a *RestoreDir) checkLevel(ctx context.Context, p engine.Probe) error {
+// It warns if there is a newer backup with the same name.
+func (a *RestoreDir) checkLevel(ctx context.Context, p engine.Probe) (warnings []string, _ error) {
 	src := path.Clean(a.Src)
 	var patterns []string
 	for dir := path.Dir(src); dir != "/"; dir = path.Dir(dir) {
@@ -30,19 +32,24 @@ func (a *RestoreDir) checkLevel(ctx context.Context, p engine.Probe) error {
 	patterns = append(patterns, path.Join(record.Pattern(src), replaced.Marker), path.Join(record.Pattern(src), "*", replaced.Marker))
 	files, err := p.ReadFiles(ctx, patterns...)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	marks, err := backups.MarksAmong(ctx, p, files)
 	if err != nil || len(marks) == 0 { // A copy that somebody has made by hand has no mark.
-		return err
+		return nil, err
 	}
 	if inRun, isInRun := strings.CutPrefix(src, marks[0].Dir+"/"); isInRun {
 		name, below, _ := strings.Cut(inRun, "/")
-		origin := path.Join("/", strings.ReplaceAll(name, "@", "/"), below)
+		origin := path.Join(backups.SourceOf(name), below)
 		if origin == path.Clean(a.Dest) {
-			return a.checkMaker(ctx, p, marks[0], inRun)
+			err = a.checkMaker(ctx, p, marks[0], inRun)
+		} else {
+			err = a.checkOrigin(ctx, p, origin)
 		}
-		return a.checkOrigin(ctx, p, origin)
+		if err != nil {
+			return nil, err
+		}
+		return a.warnOfNewer(ctx, p, marks[0], name, below)
 	}
 	newestRun := marks[len(marks)-1].Dir
 	for _, mark := range marks {
@@ -50,7 +57,20 @@ func (a *RestoreDir) checkLevel(ctx context.Context, p engine.Probe) error {
 			newestRun = mark.Dir
 		}
 	}
-	return a.refuseRun(ctx, p, newestRun)
+	return nil, a.refuseRun(ctx, p, newestRun)
+}
+
+// warnOfNewer names the backup that a later run has saved beside that of src, which is the part below of the copy name.
+func (a *RestoreDir) warnOfNewer(ctx context.Context, p engine.Probe, mark backups.Mark, name, below string) ([]string, error) {
+	if backups.IDIn(mark.Run) != "" { // src names one run.
+		return nil, nil
+	}
+	newest, run, err := backups.Newest(ctx, p, path.Join(mark.Dir, name), mark.Run)
+	if err != nil || run == mark.Run {
+		return nil, err
+	}
+	return []string{display.Message("src: %s is the first backup with the name %s; for the newest one, write src: %s",
+		a.Src, mark.Run, path.Join(newest.Path, below))}, nil
 }
 
 // checkMaker refuses to replace the files of this host by those of another one. inRun is src below the mark's directory.
@@ -78,7 +98,7 @@ func (a *RestoreDir) refuseRun(ctx context.Context, p engine.Probe, run string) 
 	dest := path.Clean(a.Dest)
 	var copies []string
 	for dir := dest; dir != "/"; dir = path.Dir(dir) {
-		copies = append(copies, path.Join(run, nameOfBackup(dir), strings.TrimPrefix(dest, dir)))
+		copies = append(copies, path.Join(run, backups.NameOf(dir), strings.TrimPrefix(dest, dir)))
 	}
 	exists, err := exist(ctx, p, copies...)
 	if err != nil {
@@ -108,11 +128,22 @@ func (a *RestoreDir) checkOrigin(ctx context.Context, p engine.Probe, origin str
 	return refusal.Of(display.Errorf("src: %s is the backup of %s, and not of %s; write %s", a.Src, origin, dest, "src: "+part))
 }
 
-// warnOfContent says that the backup is empty, or brings a stray file into the directory of the manifests.
-func (a *RestoreDir) warnOfContent(ctx context.Context, p engine.Probe, backup tree) (warnings []string, err error) {
-	if len(backup) == 0 {
+// isEmpty reports whether a backup has nothing, or only the directory that each new file system has.
+func isEmpty(backup tree) bool {
+	return len(backup) == 0 || len(backup) == 1 && backup["lost+found"].Kind == record.Directory
+}
+
+// refuseEmpty returns the error for an empty src, or a warning if the run must go on.
+func (a *RestoreDir) refuseEmpty(p engine.Probe) (warnings []string, err error) {
+	if inrun.Of(p).MustGoOn() {
 		return []string{display.Message("src: %s is empty, so nothing is restored", a.Src)}, nil
 	}
+	empty := display.Errorf("src: %s is empty, so there is nothing to restore; mount its disk, or name another backup", a.Src)
+	return nil, refusal.Of(empty, a.Src)
+}
+
+// warnOfContent says that the backup brings a stray file into the directory of the manifests.
+func (a *RestoreDir) warnOfContent(ctx context.Context, p engine.Probe, backup tree) (warnings []string, err error) {
 	destinations := map[string]string{}
 	for name, entry := range backup {
 		if dest := path.Join(a.Dest, name); entry.Kind == record.File && path.Base(path.Dir(dest)) == "manifests" {

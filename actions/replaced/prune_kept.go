@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/hostio/backups"
 	"certbook/actions/internal/hostio/credentials"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/retention"
@@ -44,8 +43,8 @@ func PruneKeptSpecFor(runDir, exchange string) engine.Spec {
 		Summary: "remove old backups and replaced files, which contain private keys",
 		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules ` +
 			`as this action, with the variables keep_backups and keep_for. Use this action on hosts where runs no ` +
-			`longer change anything. A run whose files are removed can no longer be rolled back. Only directories ` +
-			`that Certbook created for this host are removed, and the old versions of files that were fetched from the host. ` +
+			`longer change anything. A run whose files are removed can no longer be rolled back. Only the copies ` +
+			`that Certbook has made for this host are removed, and the old versions of files that were fetched from the host. ` +
 			`Unlike a run, it also removes the copies of what a rollback has overwritten, and names them.
 
 Whatever their age, it also removes the keys that a rotation has dropped from these
@@ -135,7 +134,6 @@ func lastVersions(old retention.Old, fetched []record.OldCopy) (warnings []strin
 // find returns the directories to remove, and the revoked keys in those that stay.
 func (a *PruneKept) find(ctx context.Context, p engine.Probe) (old retention.Old, revoked []string, err error) {
 	old.Foreign = map[string][]string{}
-	var markers []string
 	for _, dir := range a.Dirs {
 		found, err := retention.Find(ctx, p, retention.Request{Limits: a.limits(), Parent: dir})
 		if err != nil {
@@ -144,23 +142,9 @@ func (a *PruneKept) find(ctx context.Context, p engine.Probe) (old retention.Old
 		old.Dirs = append(old.Dirs, found.Dirs...)
 		old.LastCopies = append(old.LastCopies, found.LastCopies...)
 		maps.Copy(old.Foreign, found.Foreign)
-		markers = append(markers, path.Join(dir, "*", Marker))
+		old.Kept = append(old.Kept, found.Kept...)
 	}
-	marked, err := p.ReadFiles(ctx, markers...)
-	if err != nil {
-		return old, nil, err
-	}
-	marks, err := backups.MarksAmong(ctx, p, marked)
-	if err != nil {
-		return old, nil, err
-	}
-	var staying []string
-	for _, mark := range marks {
-		if !mark.IsForeign && !slices.Contains(old.Dirs, mark.Dir) {
-			staying = append(staying, mark.Dir)
-		}
-	}
-	revoked, err = credentials.RevokedKeys(ctx, p, staying)
+	revoked, err = credentials.RevokedKeys(ctx, p, old.Kept)
 	return old, revoked, err
 }
 

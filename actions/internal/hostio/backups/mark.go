@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"certbook/actions/internal/hostio/record"
 	"certbook/engine"
@@ -27,14 +28,17 @@ type markContent struct {
 // Mark is what a [Marker] says about its directory.
 type Mark struct {
 	Dir  string
-	Run  string // It is the name of the directory, without that of the host.
-	Host string // It is the host name that the maker had, or "".
+	Run  string    // It is the name of the directory, without that of the host.
+	Host string    // It is the host name that the maker had, or "".
+	Time time.Time // It is when the last copy in the directory was begun.
 
 	IsOwn     bool // This host has made the directory.
 	IsForeign bool // Another host has, or the mark cannot be read. An empty mark is neither own nor foreign.
 
 	// IsOfNamesake is set if the other host had the name of this one. It may be this one before it was installed again.
 	IsOfNamesake bool
+
+	isAlias bool // Dir is a symbolic link with another name, such as "latest".
 }
 
 // MarksAmong returns what the markers among some files say, in their order.
@@ -62,8 +66,9 @@ func MarksAmong(ctx context.Context, p engine.Probe, files []engine.File) (marks
 }
 
 func parseMark(f engine.File, self identity) Mark {
-	mark := Mark{Dir: path.Dir(f.Path)}
+	mark := Mark{Dir: path.Dir(f.Path), Time: f.ModTime}
 	mark.Run = path.Base(mark.Dir)
+	mark.isAlias = f.Target != "" && path.Base(path.Dir(f.Target)) != mark.Run
 	if len(f.Data) == 0 && f.Err == "" {
 		return mark
 	}

@@ -11,7 +11,8 @@ var scripts embed.FS
 
 // The comment at the top of each script says what it does, and with which arguments.
 var (
-	claimScript     = script.Read(scripts, "claim.sh")
-	identifyScript  = script.Read(scripts, "identify.sh")
-	isPrivateScript = script.Read(scripts, "is_private.sh")
+	claimScript        = script.Read(scripts, "claim.sh")
+	countEntriesScript = script.Read(scripts, "count_entries.sh")
+	identifyScript     = script.Read(scripts, "identify.sh")
+	isPrivateScript    = script.Read(scripts, "is_private.sh")
 )

@@ -9,5 +9,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestWithoutForeign, TestHostWithAnotherIDKeepsItsOwnDirectory)
+	hosttest.EachShell(t, TestWithoutForeign, TestHostWithAnotherIDKeepsItsOwnDirectory, TestWhatIsCertbooks)
 }

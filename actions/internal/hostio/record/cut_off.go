@@ -22,6 +22,15 @@ func RunsWithCutOff(ctx context.Context, p engine.Probe) (runs []string, _ error
 	return runs, err
 }
 
+// BackupsWithCutOff returns the paths of the backups that have guarded a command that was killed.
+func BackupsWithCutOff(ctx context.Context, p engine.Probe) (copies []string, _ error) {
+	backups, err := readBackups(ctx, p, path.Join(engine.ReplacedDir, "*", "*"+watching+"*", watchedFile))
+	for _, backup := range backups {
+		copies = append(copies, backup.Copy)
+	}
+	return copies, err
+}
+
 // Unwatched returns a finding for each command whose end nobody has seen, if entries differ from the backup that
 // guarded them. Anybody may have changed those since, so only a forced rollback restores them. steps is a pattern for
 // the directories of steps. The entries in restoring are left out, because a rollback is about to change them.

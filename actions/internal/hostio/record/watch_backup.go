@@ -18,6 +18,7 @@ type Backup struct {
 	Source   string   `json:"source"`
 	Copy     string   `json:"copy"`
 	LeaveOut []string `json:"leave_out,omitempty"` // see Tree
+	Run      string   `json:"run,omitempty"`       // the ID of the run that has made it, or of its first attempt
 
 	// These are only set in the directory of a watch.
 	Command string            `json:"command,omitempty"`

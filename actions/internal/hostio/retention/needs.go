@@ -26,6 +26,7 @@ const (
 type needs struct {
 	runs     map[string]bool     // A rollback of the present files needs these.
 	renewals map[string]bool     // These have replaced a certificate by the present one.
+	backups  []string            // These copies have guarded a killed command. Their names may not say for which run.
 	foreign  map[string][]string // by run: the files of which it may have the only copy of somebody's version
 }
 
@@ -66,6 +67,9 @@ func readNeeds(ctx context.Context, p engine.Probe, present string) (needs, erro
 	}
 	operations.addOtherAttempts(n.renewals)
 	cutOff, err := record.RunsWithCutOff(ctx, p)
+	if len(cutOff) > 0 && err == nil {
+		n.backups, err = record.BackupsWithCutOff(ctx, p)
+	}
 	for _, run := range cutOff { // Only their copies have what a killed command has destroyed.
 		n.runs[run] = true
 	}

@@ -72,12 +72,48 @@ func TestTheLastRenewalOnlyGoesByItsAge(t *testing.T) {
 
 func TestBackupsCountByTheirSource(t *testing.T) {
 	s := newSite(t)
+	s.put("/kubernetes/file", "")
+	s.put("/haproxy/file", "")
 	for _, backup := range []string{"1/kubernetes", "2/haproxy", "2/kubernetes", "3/haproxy", "4/.haproxy.partial"} {
 		s.put("/backups/"+backup+"/file", "")
 		s.put(path.Join("/backups", path.Dir(backup), retention.Marker), "")
 	}
 	require.Equal(t, []string{"2/haproxy", "3", "4"}, s.old("/backups", "5", "haproxy"))
 	require.Equal(t, []string{"1", "2/haproxy"}, s.old("/backups", "", ""))
+}
+
+// backUp puts a described copy of /srv into the directory of a run.
+func (s site) backUp(run string, age time.Duration) {
+	s.put("/backups/"+run+"/srv/file", "")
+	s.put("/backups/"+run+"/.srv.json", `{"source":"/srv"}`)
+	s.put("/backups/"+run+"/"+retention.Marker, "")
+	require.NoError(s, os.Chtimes(s.at("/backups/"+run+"/"+retention.Marker), time.Time{}, time.Now().Add(-age)))
+}
+
+func TestPruneKeepsTheNewestBackupWhateverItsName(t *testing.T) {
+	s := newSite(t)
+	s.backUp("z", 3*time.Hour)
+	s.backUp("a", 2*time.Hour)
+	require.Equal(t, []string{"z"}, s.old("/backups", "", ""))
+	s.backUp(time.Now().UTC().Format("20060102T150405Z")+"-aa", 0)
+	require.Equal(t, []string{"z", "a"}, s.old("/backups", "", ""))
+}
+
+func TestANamedBackupStaysForAKilledCommand(t *testing.T) {
+	s := newSite(t)
+	s.backUp("guard", time.Hour)
+	s.backUp("other", time.Hour)
+	s.put(engine.ReplacedDir+"/1/save.watching-a/.certbook-watched", `{"source":"/srv","copy":"/backups/guard/srv"}`)
+	require.Equal(t, []string{"other"}, s.old("/backups", "2", "srv"))
+}
+
+func TestOnlyCopiesAreSearchedForRevokedKeys(t *testing.T) {
+	s := newSite(t)
+	s.backUp("shared", 0)
+	s.put("/backups/shared/theirs/ca.key", "")
+	old, err := retention.Find(t.Context(), s.host, retention.Request{Parent: "/backups"})
+	require.NoError(t, err)
+	require.Equal(t, []string{"/backups/shared/srv"}, old.Kept)
 }
 
 func TestOnlyPruneRemovesTheWorkOfOthers(t *testing.T) {

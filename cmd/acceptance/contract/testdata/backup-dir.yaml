@@ -26,7 +26,7 @@
   then:
     given: put srv/app/added new
     with: {src: /srv/app, dest: /var/backups/mine, run: before}
-    warns: differs from /srv/app in added
+    judge: cd var/backups/mine; has before.*/srv@app/added new; has before/srv@app/file old; test ! -e before/srv@app/added
     then:
       given: touch -d '3 days ago' var/backups/mine/before/.certbook-backup
       with: {src: /srv/app, dest: /var/backups/mine, run: later, keep_for: 2d}
@@ -50,9 +50,11 @@
   with: {src: /srv/app, dest: /var/backups, run: a}
   judge: has var/backups/a/srv@app/file a
 - name: the name of somebody else's directory
-  given: put var/backups/mysql/dump a; put srv/file a
+  given: put var/backups/mysql/dump a; put var/backups/mysql/etc/my.cnf a; put srv/file a
   with: {src: /srv, dest: /var/backups, run: mysql}
-  warns: will be removed with it
+  then:
+    with: {src: /srv, dest: /var/backups, run: later, keep: 1}
+    judge: cd var/backups/mysql; test ! -e srv; has dump a; has etc/my.cnf a
 - {name: inside its source through a link, given: ln -s ../../srv var/backups/link, with: {src: /srv, dest: /var/backups/link/all}, refused: would contain itself}
 - name: no space
   given: printf '#!/bin/sh\necho; echo disk 1 1 0\n' >usr/bin/df; chmod +x usr/bin/df

@@ -44,7 +44,8 @@
   given: mkdir var/backups/old; cp etc/kubernetes/manifests/etcd.yaml var/backups/old/etcd.yml
   with: {src: /var/backups/old, dest: /etc/kubernetes/manifests}
   warns: may run the pod etcd
-- {name: an empty backup, with: {src: /var/backups, dest: /srv}, warns: /var/backups is empty}
+- {name: an empty backup, with: {src: /var/backups, dest: /srv}, refused: /var/backups is empty}
+- {name: a new file system, given: mkdir var/backups/lost+found, with: {src: /var/backups, dest: /srv}, refused: /var/backups is empty}
 - {name: a misspelled backup, with: {src: /var/backup, dest: /srv}, refused: 'did you mean "backups"?'}
 - {name: below a file, given: put srv/file a, with: {src: /srv, dest: /etc/hostname/app}, refused: /etc/hostname is not a directory}
 - {name: into itself, given: put srv/app/file a, with: {src: /srv, dest: /srv/app}, refused: is inside src}
