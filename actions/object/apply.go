@@ -2,6 +2,7 @@ package object
 
 import (
 	"context"
+	"reflect"
 	"time"
 
 	"certbook/actions/internal/hostio/kubeapi"
@@ -55,19 +56,28 @@ func (a *KubeObject) deleteObject(ctx context.Context, h engine.Host, c client, 
 
 // applyManifest tries once. It returns false if somebody else has written the object meanwhile.
 func (a *KubeObject) applyManifest(ctx context.Context, h engine.Host, c client, dir changeDir) (isDone bool, err error) {
-	seen, err := a.preview(ctx, c, h.Exec, dir, a.Files)
-	if err != nil || !seen.differs() {
+	seen, err := a.preview(ctx, c, h.Exec, dir)
+	if err != nil {
+		return false, err
+	}
+	wanted, _, err := c.decide(ctx, seen)
+	if err != nil || !seen.differs(wanted) {
 		return err == nil, err
 	}
 	if !seen.isConsistent() {
 		return false, nil
 	}
-	w := write{dir: dir, now: seen.now, wanted: seen.applied, sources: []string{dir.before(), dir.manifest(), dir.after()}}
+	w := write{dir: dir, now: seen.now, wanted: wanted, sources: []string{dir.before(), dir.manifest(), dir.applied()}}
+	if !reflect.DeepEqual(wanted, seen.applied) { // A rollback must know the change even if the answer to it is lost.
+		if err := c.fill(ctx, h, dir.after(), wanted, w.sources); err != nil {
+			return false, err
+		}
+	}
 	switch {
 	case seen.now == nil:
-		w.wanted = seen.manifest
-	case c.id.APIVersion == "v1" && c.id.Kind == "Service":
-		w.wanted = fields.WithoutAllocations(seen.applied, seen.now, seen.manifest)
+		w.wanted = fields.Without(seen.manifest, seen.nulls, nil)
+	case c.id.is("Service"):
+		w.wanted = fields.WithoutAllocations(wanted, seen.now, seen.manifest)
 	}
 	err = c.write(ctx, h, w)
 	if kubeapi.IsOutdated(err) {

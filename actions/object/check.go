@@ -67,33 +67,22 @@ func (a *KubeObject) checkApplied(ctx context.Context, c client) (engine.Change,
 		change.From = "older than " + files[i].Path + " will be"
 		return change, nil
 	}
-	seen, err := a.preview(ctx, c, c.host.Query, "", a.Files)
+	seen, err := a.preview(ctx, c, c.host.Query, "")
+	if err != nil {
+		return change, err
+	}
+	wanted, warnings, err := c.decide(ctx, seen)
 	if err != nil {
 		return change, err
 	}
 	if seen.now == nil {
 		return creation, nil
 	}
-	if seen.differs() {
+	if seen.differs(wanted) {
 		change.From = "different from the manifest"
 	}
-	change.Warnings = seen.warnings(c.id)
+	change.Warnings = warnings
 	return change, nil
-}
-
-// warnings says where the result is not what the manifest seems to say.
-func (p preview) warnings(id identity) (warnings []string) {
-	if removed := fields.Removed(p.now, p.applied, p.manifest); len(removed) > 0 && p.differs() {
-		warnings = append(warnings, display.Message(
-			"%s loses %s, because the API server replaces such fields as a whole; add to the manifest what should stay",
-			id, listPaths(removed)))
-	}
-	if kept := fields.IgnoredNulls(p.now, p.applied, p.manifest); len(kept) > 0 {
-		warnings = append(warnings, display.Message(
-			"%s keeps the content of %s, because the API server ignores a null for such fields; remove them with kubectl, or from the manifest",
-			id, listPaths(kept)))
-	}
-	return warnings
 }
 
 // listPaths names some fields for a message.

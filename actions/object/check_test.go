@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 
@@ -86,4 +87,33 @@ func TestPartialManifestOfAMissingObject(t *testing.T) {
 	require.ErrorContains(t, check(), "Secret monitoring/etcd-client is missing")
 	c.write(t, "create", `{"user": "old"}`)
 	require.NotContains(t, check().Error(), "missing")
+}
+
+// goingOn is a host in a repair, a resume or a rollback.
+type goingOn struct {
+	*cluster
+	inrun.Outside
+}
+
+func (h goingOn) RunView() inrun.View { return h }
+func (goingOn) MustGoOn() bool        { return true }
+
+// TestDroppedKey has a dry run that replaces the data as a whole, as the API server does with a nodeSelector.
+func TestDroppedKey(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.write(t, "create", `{"user": "old", "other": "theirs"}`)
+	const dropOther = `sed '/"other"/d; s/b2xk/bmV3/' "$dir/` + secretFile + `"; exit`
+	a := action(t, "r1", "{"+secretIdentity+", data: {user: bmV3}}")
+
+	c.before(t, "apply", dropOther)
+	_, err := a.Check(t.Context(), c)
+	require.ErrorContains(t, err, "Secret monitoring/etcd-client would lose data.other")
+	c.before(t, "apply", dropOther)
+	require.ErrorContains(t, a.Apply(t.Context(), c), "would lose data.other")
+	require.Equal(t, texts{"user": "old", "other": "theirs"}, c.data(t))
+
+	c.before(t, "apply", dropOther)
+	require.NoError(t, a.Apply(t.Context(), goingOn{cluster: c}))
+	require.Equal(t, texts{"user": "new", "other": "theirs"}, c.data(t))
 }

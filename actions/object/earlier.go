@@ -33,7 +33,7 @@ func (a *KubeObject) undoEarlier(ctx context.Context, h engine.Host, c client, r
 	case list[1] == nil: // It no longer matters what the step has written, and a dry run might fail.
 		after = list[0]
 	default:
-		if _, err := a.preview(ctx, c, h.Exec, dir, nil); err != nil {
+		if _, err := a.dryRun(ctx, c, h.Exec, dir, nil, ""); err != nil {
 			return err
 		}
 		sources = append(sources, dir.after(), dir.manifest())

@@ -52,6 +52,9 @@ func (i identity) String() string {
 	return i.Kind + " " + path.Join(i.Metadata.Namespace, i.Metadata.Name)
 }
 
+// is reports whether the object has a kind of the core API.
+func (i identity) is(kind string) bool { return i.APIVersion == "v1" && i.Kind == kind }
+
 func (i identity) json() []byte {
 	text, _ := json.Marshal(i) // texts only
 	return text
@@ -78,9 +81,14 @@ manifest into the object (server-side apply as a dry run), and the fields that
 differ are then written. Fields outside the manifest are unchanged, even if an
 earlier manifest had them. So if you change what identifies an item of a list,
 such as a port's number or a container's name, remove the old item with kubectl.
-The API server replaces a few fields as a whole, such as nodeSelector and args;
-the plan warns if that removes something, or if a null leaves a mapping or a list
-as it is. The items of a list keep their order, unless the manifest has all of them.
+The items of a list keep their order, unless the manifest has all of them.
+
+A null removes its field, or gives it the API server's default. A custom resource
+may store the null instead. The API server replaces some lists as a whole, such as
+args and tolerations. It also does that with some mappings, such as nodeSelector.
+The step is refused if such a mapping would lose a key that the manifest does not
+name: add the key to keep it, or set it to null to remove it.
+
 kubectl 1.20 rejects a Deployment without its required fields, such as selector.
 If others write the object all the time, the step gives up after two minutes.
 A deleted object counts as deleted even if its controller makes a new one.

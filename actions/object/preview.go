@@ -2,6 +2,7 @@ package object
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -18,18 +19,37 @@ import (
 // preview is what the manifest would make of the object.
 type preview struct {
 	now      fields.Object
-	applied  fields.Object // It is the result of the dry run.
 	manifest fields.Object // It includes the content of the files.
+	applied  fields.Object // It is the result of the server-side apply.
+
+	nulls     []fields.Path // The manifest has a null for these fields, and applied has a value.
+	nullItems []fields.Path // The same is true of these items of lists.
+	removal   string        // This patch removes those fields.
+	cleared   fields.Object // It is what the API server makes of that patch.
 }
 
-// isConsistent reports whether nobody has written the object between reading it and the dry run.
+// neededRemoval returns the patch that asks the API server about the nulls, or "" if the object has none of those fields.
+func (p preview) neededRemoval() string {
+	patch := fields.RemovalPatch(p.now, p.nulls)
+	if len(patch) == 0 {
+		return ""
+	}
+	text, _ := json.Marshal(patch) // It only has strings and nulls.
+	return string(text)
+}
+
+// result returns the object with the manifest, and without the fields that are null there.
+func (p preview) result() fields.Object { return fields.Without(p.applied, p.nulls, p.cleared) }
+
+// isConsistent reports whether nobody has written the object between reading it and the dry runs.
 func (p preview) isConsistent() bool {
-	return p.now == nil || fields.Get(p.now, versionField...) == fields.Get(p.applied, versionField...)
+	isSameVersion := p.now == nil || fields.Get(p.now, versionField...) == fields.Get(p.applied, versionField...)
+	return isSameVersion && p.removal == p.neededRemoval()
 }
 
-// differs reports whether the manifest changes anything.
-func (p preview) differs() bool {
-	for _, d := range fields.Differences(p.now, p.applied) {
+// differs reports whether the object must change to become the wanted one.
+func (p preview) differs(wanted fields.Object) bool {
+	for _, d := range fields.Differences(p.now, wanted) {
 		if p.isConsistent() || d.Path[0] != "status" {
 			return true
 		}
@@ -38,15 +58,37 @@ func (p preview) differs() bool {
 }
 
 // previewTries is how often an object is read if others keep writing it.
-const previewTries = 5
+const previewTries = 6
 
-// preview asks the API server. Unless dir is empty, the three objects are also saved there.
-func (a *KubeObject) preview(ctx context.Context, c client, run runner, dir changeDir, files map[string]string) (preview, error) {
+// preview asks the API server until its answers fit together. Unless dir is empty, the objects are also saved there.
+func (a *KubeObject) preview(ctx context.Context, c client, run runner, dir changeDir) (preview, error) {
+	var seen preview
+	removal, refusedRemoval := "", ""
+	for range previewTries {
+		latest, err := a.dryRun(ctx, c, run, dir, a.Files, removal)
+		if err != nil && removal != "" && removal != refusedRemoval { // Another host may just have removed those fields.
+			removal, refusedRemoval = "", removal
+			continue
+		}
+		if err != nil {
+			return preview{}, err
+		}
+		seen = latest
+		removal = seen.neededRemoval()
+		if seen.isConsistent() || removal == seen.removal && !seen.differs(seen.result()) {
+			break
+		}
+	}
+	return seen, nil
+}
+
+// dryRun asks the API server once. removal is a JSON patch, or "".
+func (a *KubeObject) dryRun(ctx context.Context, c client, run runner, dir changeDir, files map[string]string, removal string) (preview, error) {
 	text, err := a.text()
 	if err != nil {
 		return preview{}, err
 	}
-	args := []string{placeholdersProgram, c.optionalPath(string(dir)), string(c.id.json()), strconv.Itoa(len(files))}
+	args := []string{placeholdersProgram, c.optionalPath(string(dir)), string(c.id.json()), removal, strconv.Itoa(len(files))}
 	for _, key := range slices.Sorted(maps.Keys(files)) {
 		args = append(args, key, c.host.Path(files[key]))
 	}
@@ -55,31 +97,39 @@ func (a *KubeObject) preview(ctx context.Context, c client, run runner, dir chan
 	}
 	script := wrap(engine.Script("compare "+c.id.String(), previewScript, args...), node.KubectlCommand(c.host, c.kubeconfig))
 	script.Stdin = text
-	var seen preview
-	for range previewTries {
-		list, err := objects(ctx, run, script, 3)
-		if lacksDryRun(err) {
-			return preview{}, display.Errorf("kube-object needs kubectl 1.18 or later on this host; use run-command instead")
-		}
-		if kubeapi.HasClash(err) {
-			return preview{}, display.WithFix(err, display.Message(
-				"if the object has an old field or list item that clashes with the manifest, remove that with kubectl"))
-		}
-		if isInvalid(err) {
-			if exists, failure := c.exists(ctx); failure == nil && !exists { // A partial manifest may have a misspelled name.
-				return preview{}, display.Errorf("%s is missing, and cannot be created from this manifest: %w", c.id, err)
-			}
-		}
-		if err != nil {
-			return preview{}, err
-		}
-		seen = preview{now: list[0], manifest: list[1]}
-		seen.applied = fields.WithOldOrder(list[2], seen.now, seen.manifest)
-		if seen.isConsistent() || !seen.differs() {
-			break
+	list, err := objects(ctx, run, script, 4)
+	if err != nil {
+		return preview{}, c.explainDryRun(ctx, err)
+	}
+	seen := preview{now: list[0], manifest: list[1], cleared: list[3], removal: removal}
+	if removal == "" {
+		seen.cleared = seen.now
+	}
+	if c.id.is("Secret") {
+		seen.manifest = fields.WithNullsInData(seen.manifest)
+	}
+	seen.applied = fields.WithOldOrder(list[2], seen.now, seen.manifest)
+	seen.nulls = fields.WithAliases(fields.UnmetNulls(seen.applied, seen.manifest), seen.applied)
+	seen.nullItems = slices.DeleteFunc(slices.Clone(seen.nulls), func(field fields.Path) bool { return !field.IsItem() })
+	seen.nulls = slices.DeleteFunc(seen.nulls, fields.Path.IsItem)
+	return seen, nil
+}
+
+// explainDryRun adds what the user can do to the error of a dry run.
+func (c client) explainDryRun(ctx context.Context, err error) error {
+	if lacksDryRun(err) {
+		return display.Errorf("kube-object needs kubectl 1.18 or later on this host; use run-command instead")
+	}
+	if kubeapi.HasClash(err) {
+		return display.WithFix(err, display.Message(
+			"if the object has an old field or list item that clashes with the manifest, remove that with kubectl"))
+	}
+	if isInvalid(err) {
+		if exists, failure := c.exists(ctx); failure == nil && !exists { // A partial manifest may have a misspelled name.
+			return display.Errorf("%s is missing, and cannot be created from this manifest: %w", c.id, err)
 		}
 	}
-	return seen, nil
+	return err
 }
 
 // lacksDryRun reports whether kubectl is too old for a server-side apply as a dry run.

@@ -17,8 +17,11 @@ type changeDir string
 // before is the file with the object before the change. It is empty if there was none.
 func (d changeDir) before() string { return path.Join(string(d), "before.json") }
 
-// after is the file with the object after the change, or with the result of the dry run until the API server has answered.
+// after is the file with the object after the change, or with the expected one until the API server has answered.
 func (d changeDir) after() string { return path.Join(string(d), "after.json") }
+
+// applied is the file with the result of the dry run.
+func (d changeDir) applied() string { return path.Join(string(d), "applied.json") }
 
 func (d changeDir) manifest() string { return path.Join(string(d), "manifest.json") }
 

@@ -20,8 +20,8 @@ import (
 var objectSeeds = flag.Int("object-seeds", 8, "how many seeds TestRandomManifests tries")
 
 // TestRandomManifests lets the API server judge kube-object. Each object has a twin, which gets the same manifest by a
-// real server-side apply. That gives it what the manifest names, and changes nothing else. So the two must be alike
-// after the step. After the rollback, the object must be as before.
+// real server-side apply. That gives it what the manifest names, and changes nothing else. An update then removes what
+// is null. So the two must be alike after the step. After the rollback, the object must be as before.
 func TestRandomManifests(t *testing.T) {
 	tree := kubeadm.Layout(t, kubeadm.Options{Version: kubeadm.Usual, ECDSA: true, Endpoint: "-"})
 	api := tree.StartAPI(t, kubeadm.Usual, dualStack)
@@ -94,11 +94,58 @@ func (s objectSite) prepareTrial(random *rand.Rand, k kind, name string) trial {
 		var code int
 		code, refusal = s.try(s.kubectlLine("apply -n twins --server-side --force-conflicts -f twin.json"))
 		if code == 0 {
+			s.removeNullsFromTwin(tr)
 			return tr
 		}
 	}
 	s.t.Fatalf("the API server accepts no manifest for a %s: %s", k.name, refusal)
 	return tr
+}
+
+// removeNullsFromTwin does what a server-side apply leaves undone.
+func (s objectSite) removeNullsFromTwin(tr trial) {
+	twin := s.content(tr, "twins")
+	for name, value := range tr.manifest {
+		removeNulls(twin, mapping{name: value}, tr.kind.name == "Release" && name != "metadata")
+	}
+	removeNulls(twin["data"], tr.manifest["stringData"], false)
+	var stored mapping
+	require.NoError(s.t, s.api.Get(tr.path("twins")+"/"+tr.name, &stored))
+	twin["metadata"].(mapping)["resourceVersion"] = stored["metadata"].(mapping)["resourceVersion"]
+	require.NoError(s.t, s.api.Send("PUT", tr.path("twins")+"/"+tr.name, asJSON(s.t, twin)))
+}
+
+// removeNulls removes the fields of an object that are null in a manifest. A custom resource stores the null instead.
+func removeNulls(object, manifest any, storesNulls bool) {
+	switch object := object.(type) {
+	case mapping:
+		named, _ := manifest.(mapping)
+		for name, value := range named {
+			switch {
+			case value != nil:
+				removeNulls(object[name], value, storesNulls)
+			case storesNulls && object[name] != nil:
+				object[name] = nil
+			case !storesNulls:
+				delete(object, name)
+			}
+		}
+	case []any:
+		items, _ := manifest.([]any)
+		for _, item := range object {
+			for _, named := range items {
+				if name := nameOf(item); name != "" && name == nameOf(named) && !storesNulls {
+					removeNulls(item, named, false)
+				}
+			}
+		}
+	}
+}
+
+func nameOf(item any) string {
+	fields, _ := item.(mapping)
+	name, _ := fields["name"].(string)
+	return name
 }
 
 // content returns an object without what the API server maintains, or nil if there is none.
@@ -220,6 +267,14 @@ func (d draw) text() any { return d.oneOf("", "one", "two") }
 
 func (d draw) texts() mapping { return d.some(mapping{"a": d.text(), "b": d.text(), "c": d.text()}) }
 
+// selector returns a mapping that the API server replaces as a whole. So a manifest must name all its keys.
+func (d draw) selector() mapping {
+	if d.isWhole {
+		return d.texts()
+	}
+	return with(mapping{"a": nil, "b": nil, "c": nil}, d.texts())
+}
+
 func (d draw) service() mapping {
 	port := func(name string, number int, protocol string) any {
 		return with(d.some(mapping{"targetPort": d.oneOf(0, 8080, "web")}), mapping{"name": name, "port": number, "protocol": protocol})
@@ -229,7 +284,7 @@ func (d draw) service() mapping {
 		"ipFamilyPolicy":           d.oneOf("SingleStack", "PreferDualStack", "RequireDualStack"),
 		"publishNotReadyAddresses": d.oneOf(false, true),
 		"externalIPs":              d.list(false, "192.0.2.1", "192.0.2.2"),
-		"selector":                 d.texts(),
+		"selector":                 d.selector(),
 	})
 	if spec["type"] == "LoadBalancer" {
 		spec["externalTrafficPolicy"] = d.oneOf("Cluster", "Local")
@@ -250,7 +305,7 @@ func (d draw) deployment() mapping {
 	}
 	pod := d.some(mapping{
 		"hostPID":         d.oneOf(false, true),
-		"nodeSelector":    d.texts(),
+		"nodeSelector":    d.selector(),
 		"securityContext": d.some(mapping{"runAsNonRoot": d.oneOf(false, true)}),
 		"tolerations":     d.list(false, mapping{"key": "a"}, mapping{"key": "b", "effect": "NoSchedule"}),
 	})

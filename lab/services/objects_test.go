@@ -37,6 +37,7 @@ func TestObjects(t *testing.T) {
 				"custom resource": customResource,
 				"replaced pod":    replacedPod,
 				"output of get":   outputOfGet,
+				"nulls":           nullsInSecrets,
 			} {
 				t.Run(name, func(t *testing.T) { test(newObjectSite(t, api, tree.CertFile("super-admin.conf"))) })
 			}
@@ -143,7 +144,6 @@ func laterRelease(s objectSite) {
 	s.apply(deployment("web", "containers: [{name: app, image: 'app:1', args: [a, b]}, {name: proxy, image: proxy}]"))
 	const state = "{{with .spec.template.spec}}{{(index .containers 0).args}}{{range .containers}} {{.image}}{{range .env}},{{.name}}{{end}}{{end}}{{end}}"
 	s.book("hosts: e1", "manifest: "+deployment("web", "containers: [{name: app, args: [a], env: [{name: OURS, value: x}]}]"))
-	require.Contains(s.t, s.certbook(0, "plan mine.yaml"), "Deployment web loses spec.template.spec.containers[app].args")
 	run := runID(s.certbook(0, runBook))
 	require.Equal(s.t, "[a] app:1,OURS proxy", s.get("deployment web", state))
 
@@ -248,7 +248,11 @@ func outputOfGet(s objectSite) {
 func TestObjectsOfNewerServers(t *testing.T) {
 	tree := kubeadm.Layout(t, kubeadm.Options{Version: kubeadm.Usual, ECDSA: true, Endpoint: "-"})
 	api := tree.StartAPI(t, kubeadm.Usual, dualStack)
-	for name, test := range map[string]func(objectSite){"dual stack": serviceBecomesDualStack, "empty values": emptyValues} {
+	for name, test := range map[string]func(objectSite){
+		"dual stack":     serviceBecomesDualStack,
+		"empty values":   emptyValues,
+		"whole mappings": wholeMappings,
+	} {
 		t.Run(name, func(t *testing.T) { test(newObjectSite(t, api, tree.CertFile("super-admin.conf"))) })
 	}
 }
@@ -264,13 +268,76 @@ func serviceBecomesDualStack(s objectSite) {
 }
 
 func emptyValues(s objectSite) {
-	s.apply(deployment("web", "hostPID: true, nodeSelector: {a: b}, tolerations: [{key: a}], "+
-		"containers: [{name: app, image: app, args: [a], env: [{name: A, value: a}], resources: {limits: {cpu: 1}}}]"))
-	s.book("hosts: e1", "manifest: "+deployment("web", "hostPID: false, nodeSelector: {}, tolerations: [], "+
-		"containers: [{name: app, args: [], env: [{name: A, value: ''}], resources: null}]"))
-	for _, command := range []string{"plan mine.yaml", runBook, runBook} {
-		out := s.certbook(0, command)
-		require.NotContains(s.t, out, "loses")
-		require.Contains(s.t, out, "Deployment web keeps the content of spec.template.spec.containers[app].resources")
+	s.apply(deployment("web", "hostPID: true, nodeSelector: {a: b}, serviceAccountName: web, tolerations: [{key: a}], "+
+		"containers: [{name: app, image: app, args: [a], env: [{name: A, value: a}], resources: {limits: {cpu: 1}}, "+
+		"imagePullPolicy: Never, livenessProbe: {httpGet: {port: 80}}}]"))
+	s.apply(deployment("plain", "containers: [{name: app, image: app, env: [{name: A}]}]"))
+	const pod = "{{.spec.template.spec}}"
+	before := s.get("deployment web", pod)
+	s.book("hosts: e1", "manifest: "+deployment("web", "hostPID: false, nodeSelector: null, serviceAccountName: null, tolerations: [], "+
+		"containers: [{name: app, args: [], env: [{name: A, value: ''}], resources: null, imagePullPolicy: null, livenessProbe: null}]"))
+	run := runID(s.certbook(0, runBook))
+	require.Equal(s.t, s.get("deployment plain", pod), s.get("deployment web", pod))
+	require.Contains(s.t, s.certbook(0, runBook), "nothing to change")
+	s.certbook(0, "rollback --yes "+run)
+	require.Equal(s.t, before, s.get("deployment web", pod))
+
+	s.book("hosts: e1", "manifest: "+deployment("web", "containers: [{name: app, args: [a, null]}]"))
+	require.Contains(s.t, s.certbook(1, "plan mine.yaml"), "containers[app].args[] is null")
+}
+
+// nullsInSecrets has nulls of which a server-side apply makes empty strings. All hosts remove the same keys at once.
+func nullsInSecrets(s objectSite) {
+	s.kubectl("create secret generic nulls --from-literal a=1 --from-literal b=2 --from-literal c=3")
+	s.kubectl("annotate secret nulls paused=yes")
+	s.book("hosts: all\n  serial: all",
+		"manifest: {apiVersion: v1, kind: Secret, metadata: {name: nulls, annotations: null}, data: {a: null, d: null}, stringData: {b: null}}",
+		"manifest: {apiVersion: v1, kind: Secret, metadata: {name: fresh, labels: {a: null}}, stringData: {a: null, b: new}}")
+	run := runID(s.certbook(0, runBook))
+	require.Equal(s.t, "c=3;", s.data("nulls"))
+	require.Equal(s.t, "<no value>", s.get("secret nulls", "{{.metadata.annotations}}"))
+	require.Equal(s.t, "b=new;", s.data("fresh"))
+	require.Equal(s.t, "<no value>", s.get("secret fresh", "{{.metadata.labels}}"))
+	require.Contains(s.t, s.certbook(0, runBook), "nothing to change")
+
+	s.certbook(0, "rollback --yes "+run)
+	require.Equal(s.t, "a=1; b=2; c=3;", s.data("nulls"))
+	require.Equal(s.t, "yes", s.get("secret nulls", "{{.metadata.annotations.paused}}"))
+}
+
+func wholeMappings(s objectSite) {
+	const variable = "containers: [{name: app, image: app, env: [{name: A, valueFrom: {secretKeyRef: {name: s, key: k%s}}}]}]"
+	s.apply(deployment("pinned", "nodeSelector: {pool: payments}, tolerations: [{key: a, effect: NoExecute, tolerationSeconds: 5}], "+
+		fmt.Sprintf(variable, ", optional: true")))
+	const state = "{{with .spec.template.spec}}{{.nodeSelector}} {{.tolerations}}{{end}}"
+	before := s.get("deployment pinned", state)
+	pinned := func(pod string) string { return "manifest: " + deployment("pinned", pod) }
+	const other = "manifest: {apiVersion: v1, kind: ConfigMap, metadata: {name: other}}"
+	for pod, key := range map[string]string{
+		"nodeSelector: {disk: ssd}": "nodeSelector.pool",
+		"nodeSelector: {}":          "nodeSelector.pool",
+		fmt.Sprintf(variable, ""):   "containers[app].env[A].valueFrom.secretKeyRef.optional",
+	} {
+		s.book("hosts: e1", other, pinned(pod))
+		for _, command := range []string{"plan mine.yaml", runBook} {
+			require.Contains(s.t, s.certbook(1, command), "would lose spec.template.spec."+key)
+		}
 	}
+	require.Equal(s.t, before, s.get("deployment pinned", state))
+
+	// The second step is only right after the first one.
+	s.book("hosts: e1", pinned("nodeSelector: {disk: ssd, pool: null}"), pinned("nodeSelector: {disk: ssd}, tolerations: [{key: a, effect: NoExecute}]"))
+	s.certbook(0, "plan mine.yaml")
+	run := runID(s.certbook(0, runBook))
+	require.Equal(s.t, "map[disk:ssd] [map[effect:NoExecute key:a]]", s.get("deployment pinned", state))
+	s.certbook(0, "rollback --yes "+run)
+	require.Equal(s.t, before, s.get("deployment pinned", state))
+
+	s.kubectl("create service nodeport pinned --tcp 80")
+	const service = "manifest: {apiVersion: v1, kind: Service, metadata: {name: pinned}, spec: {%s}}"
+	s.book("hosts: e1", fmt.Sprintf(service, "selector: {tier: web}"))
+	require.Contains(s.t, s.certbook(1, "plan mine.yaml"), "would lose spec.selector.app")
+	s.book("hosts: e1", fmt.Sprintf(service, "type: ClusterIP"))
+	s.certbook(0, runBook)
+	require.Equal(s.t, "ClusterIP", s.get("service pinned", "{{.spec.type}}"))
 }

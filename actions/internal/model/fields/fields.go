@@ -84,7 +84,7 @@ func differences(path Path, old, changed any) []Difference {
 	whole := []Difference{{path, old, changed}}
 	versions := split(path, old, changed)
 	names := namesOf(versions)
-	if len(names) == 0 || path.isItem() && (old == nil || changed == nil) {
+	if len(names) == 0 || path.IsItem() && (old == nil || changed == nil) {
 		return whole
 	}
 	var found []Difference

@@ -142,11 +142,58 @@ func TestWhatAManifestClearsIsNoLoss(t *testing.T) {
 	require.Equal(t, "[c[a].x]", names(Removed(old, changed, manifest)))
 }
 
-func TestIgnoredNulls(t *testing.T) {
-	old := parse(t, "{m: {a: 1}, text: a, empty: {}, c: [{name: a, env: [{name: A}]}], status: {a: 1}}")
-	applied := With(old, Path{"text"}, Null{})
-	manifest := parse(t, "{m: null, text: null, empty: null, absent: null, c: [{name: a, env: null}], status: null}")
-	require.Equal(t, "[c[a].env m]", names(IgnoredNulls(old, applied, manifest)))
+func TestDropped(t *testing.T) {
+	for name, c := range map[string]struct{ now, applied, manifest, want string }{
+		"another key":          {"{s: {a: 1}}", "{s: {b: 1}}", "{s: {b: 1}}", "[s.a]"},
+		"an empty mapping":     {"{s: {a: 1}}", "{}", "{s: {}}", "[s.a]"},
+		"a list in a mapping":  {"{s: {l: [{name: a}]}}", "{s: {b: 1}}", "{s: {b: 1}}", "[s.l]"},
+		"in an item":           {"{c: [{name: a, s: {a: 1}}]}", "{c: [{name: a, s: {b: 1}}]}", "{c: [{name: a, s: {b: 1}}]}", "[c[a].s.a]"},
+		"named keys":           {"{s: {a: 1, b: true}}", "{s: {}}", "{s: {a: null, b: false}}", "[]"},
+		"a null for them all":  {"{s: {a: 1}}", "{}", "{s: null}", "[]"},
+		"the items of a list":  {"{l: [{name: a}], args: [a]}", "{l: [{name: b}]}", "{l: [{name: b}], args: []}", "[]"},
+		"what is not the spec": {"{status: {a: 1}, metadata: {uid: 1}}", "{}", "{status: {}, metadata: {}}", "[]"},
+	} {
+		now, applied := parse(t, c.now), parse(t, c.applied)
+		dropped := Dropped(now, applied, parse(t, c.manifest))
+		require.Equal(t, c.want, names(dropped), name)
+		require.Empty(t, Dropped(now, WithKept(applied, now, dropped), parse(t, c.manifest)), name)
+	}
+}
+
+func TestIsInReplacedList(t *testing.T) {
+	object := parse(t, "{"+managedBy("kubectl", "{'f:whole': {}, 'f:merged': {'k:a': {'f:s': {}, 'f:whole': {}}}}")+"}")
+	require.True(t, IsInReplacedList(object, Path{"whole", "[name=a]", "s", "key"}))
+	require.True(t, IsInReplacedList(object, Path{"merged", "[name=a]", "whole", "[name=b]", "key"}))
+	require.False(t, IsInReplacedList(object, Path{"merged", "[name=a]", "s", "key"}))
+	require.False(t, IsInReplacedList(object, Path{"unknown", "[name=a]", "key"}))
+	require.False(t, IsInReplacedList(Object{}, Path{"whole", "[name=a]", "key"}))
+}
+
+// TestNullRemovesItsField has the answers of Kubernetes 1.34 in applied and cleared.
+func TestNullRemovesItsField(t *testing.T) {
+	for name, c := range map[string]struct{ now, manifest, applied, patch, cleared, want string }{
+		"a label": {
+			"{m: {a/b: x, c: x}}", "{m: {a/b: null}}", "{m: {a/b: '', c: x}}",
+			`[{"op":"remove","path":"/m/a~1b"}]`, "{m: {c: x}}", "{m: {c: x}}",
+		},
+		"a label that is gone": {"{}", "{m: {a: null}}", "{m: {a: ''}}", "null", "{}", "{}"},
+		"a mapping in an item": {
+			"{c: [{name: a}, {name: b, m: {a: x}}]}", "{c: [{name: b, m: null}]}", "{c: [{name: a}, {name: b, m: {a: x}}]}",
+			`[{"op":"add","path":"/c/1/m","value":null}]`, "{c: [{name: a}, {name: b}]}", "{c: [{name: a}, {name: b}]}",
+		},
+		"in a list without keys": {"{}", "{l: [{m: {a: null, b: x}}]}", "{l: [{m: {a: '', b: x}}]}", "null", "{}", "{l: [{m: {b: x}}]}"},
+		"a default":              {"{n: 3}", "{n: null}", "{n: 1}", `[{"op":"remove","path":"/n"}]`, "{n: 1}", "{n: 1}"},
+		"a stored null":          {"{m: {a: x}}", "{m: null}", "{m: {a: x}}", `[{"op":"add","path":"/m","value":null}]`, "{m: null}", "{m: null}"},
+		"a null that has worked": {"{a: x, b: x}", "{a: null, b: null}", "{b: null}", "null", "{}", "{b: null}"},
+		"the status":             {"{status: {a: x}}", "{status: null}", "{status: {a: x}}", "null", "{}", "{status: {a: x}}"},
+	} {
+		applied := parse(t, c.applied)
+		nulls := UnmetNulls(applied, parse(t, c.manifest))
+		patch, err := json.Marshal(RemovalPatch(parse(t, c.now), nulls))
+		require.NoError(t, err)
+		require.JSONEq(t, c.patch, string(patch), name)
+		require.Equal(t, parse(t, c.want), Without(applied, nulls, parse(t, c.cleared)), name)
+	}
 }
 
 func TestDifferences(t *testing.T) {

@@ -1,5 +1,7 @@
 package fields
 
+import "strings"
+
 // Manager is the field manager with which Certbook writes objects.
 const Manager = "certbook"
 
@@ -30,6 +32,38 @@ func manages(set any, path Path) bool {
 		return true
 	}
 	return manages(members["f:"+path[0]], path[1:])
+}
+
+// IsInReplacedList reports whether a field is in a list that the API server replaces as a whole, such as tolerations.
+// The field managers of the object show that: they own such a list, and none of its items.
+func IsInReplacedList(object Object, path Path) bool {
+	entries, _ := Get(object, "metadata", "managedFields").([]any)
+	var sets []any
+	for _, entry := range entries {
+		sets = append(sets, partOf(entry, "fieldsV1"))
+	}
+	for _, name := range path {
+		inner := innerSets(sets, name)
+		if len(inner) == 0 {
+			return len(sets) > 0 && isItemName(name)
+		}
+		sets = inner
+	}
+	return false
+}
+
+// innerSets returns what some sets in the format FieldsV1 have for a field. For an item, it returns that of every item.
+func innerSets(sets []any, name string) []any {
+	var inner []any
+	for _, set := range sets {
+		members, _ := set.(Object)
+		for member, value := range members {
+			if member == "f:"+name || isItemName(name) && strings.HasPrefix(member, "k:") {
+				inner = append(inner, value)
+			}
+		}
+	}
+	return inner
 }
 
 // HasController reports whether a controller owns an object, as a StatefulSet owns its pods.

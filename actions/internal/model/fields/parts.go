@@ -17,7 +17,13 @@ func (p Path) endsWith(names ...string) bool {
 	return len(p) > 0 && slices.Contains(names, p[len(p)-1])
 }
 
-func (p Path) isItem() bool { return len(p) > 0 && isItemName(p[len(p)-1]) }
+func (p Path) parent() Path { return p[:len(p)-1] }
+
+// IsItem reports whether the path leads to an item of a list.
+func (p Path) IsItem() bool { return len(p) > 0 && isItemName(p[len(p)-1]) }
+
+// IsInList reports whether the path leads through a list.
+func (p Path) IsInList() bool { return slices.ContainsFunc(p, isItemName) }
 
 func isItemName(name string) bool { return strings.HasPrefix(name, "[") }
 

@@ -1,6 +1,37 @@
 package fields
 
-// This file finds where the API server does more, or less, than a manifest seems to say.
+// This file finds where the API server removes more than a manifest seems to say.
+
+// Dropped returns the keys that an object loses although the manifest does not name them. The API server replaces some
+// mappings as a whole, such as a nodeSelector. applied is the result of a server-side apply.
+func Dropped(now, applied, manifest Object) []Path {
+	return dropped(nil, With(Content(now), Path{"status"}, nil), applied, manifest)
+}
+
+func dropped(path Path, now, applied, manifest any) []Path {
+	versions := split(path, now, applied, manifest)
+	if versions == nil || manifest == nil {
+		return nil
+	}
+	before, after, named := versions[0], versions[1], versions[2]
+	var paths []Path
+	for _, name := range before.names {
+		isGone := after.values[name] == nil && named.values[name] == nil
+		if isGone && !before.isList {
+			paths = append(paths, path.with(name))
+		}
+		paths = append(paths, dropped(path.with(name), before.values[name], after.values[name], named.values[name])...)
+	}
+	return paths
+}
+
+// WithKept returns a changed object in which some fields have their old values.
+func WithKept(changed, old Object, paths []Path) Object {
+	for _, path := range paths {
+		changed, _ = withValue(changed, path, valueAt(old, path)).(Object)
+	}
+	return changed
+}
 
 // Removed returns the fields that a change removes, and the lists that it shortens. It leaves out what the manifest
 // clears itself, as with false or [], for which the API server stores nothing.
@@ -31,50 +62,9 @@ func lookUp(manifest any, path Path) (value any, isCleared bool) {
 	return value, false
 }
 
-// partOf returns a field of a mapping or an item of a list, or nil.
-func partOf(whole any, name string) any {
-	if mapping, isMapping := whole.(Object); isMapping {
-		return mapping[name]
-	}
-	items, _ := whole.([]any)
-	for _, item := range items {
-		for _, keys := range listKeys {
-			if itemName(item, keys) == name {
-				return item
-			}
-		}
-	}
-	return nil
-}
-
 // isEmpty reports whether a value is {} or [].
 func isEmpty(value any) bool {
 	mapping, isMapping := value.(Object)
 	items, isList := value.([]any)
 	return (isMapping || isList) && len(mapping)+len(items) == 0
-}
-
-// IgnoredNulls returns the fields that are null in a manifest, and that keep their content all the same. The API server
-// merges a null into most mappings, and into the lists whose items have a key.
-func IgnoredNulls(old, applied, manifest Object) []Path {
-	return ignoredNulls(nil, With(old, Path{"status"}, nil), applied, manifest)
-}
-
-func ignoredNulls(path Path, old, applied, manifest any) []Path {
-	if old == nil || applied == nil || manifest == nil {
-		return nil
-	}
-	if isNull(manifest) {
-		if hasParts := len(namesOf(split(path, applied))) > 0; hasParts {
-			return []Path{path}
-		}
-		return nil
-	}
-	versions := split(path, old, applied, manifest)
-	var paths []Path
-	for _, name := range namesOf(versions) {
-		inner := ignoredNulls(path.with(name), versions[0].values[name], versions[1].values[name], versions[2].values[name])
-		paths = append(paths, inner...)
-	}
-	return paths
 }

@@ -44,7 +44,7 @@ func (u *undoing) value(path Path, before, after, now any) any {
 	}
 	versions := split(path, before, after, now)
 	isAddedOrRemoved := before == nil || after == nil || now == nil
-	if versions == nil || path.isItem() && isAddedOrRemoved { // A part of a container would be of no use.
+	if versions == nil || path.IsItem() && isAddedOrRemoved { // A part of a container would be of no use.
 		u.conflicts = append(u.conflicts, path)
 		return before
 	}
