@@ -53,27 +53,34 @@ func (l Layout) dialedHosts() (dialed []dialedHost) {
 }
 
 // setAsideForeignServers finds the kubeconfigs that were copied from another master, and takes their servers out of
-// l.Servers. kubeadm lets the components and the kubelet of a master use the API server of that master, or the one in
-// admin.conf. Any other IP address, for which this master's certificate is not valid, is that of another master.
+// l.Servers.
 func (l *Layout) setAsideForeignServers() {
-	api, _ := l.Pods.Component(APIServer)
-	own, endpoint := api.Args.Value("advertise-address"), hostname(l.Servers[ConfigDir+"/admin.conf"])
-	served, _ := l.Chain(l.pki("apiserver.crt")) // A lost certificate is valid for no address.
 	l.foreignServers = map[string]string{}
-	if own == "" || endpoint == "" {
-		return
-	}
-	for _, file := range []string{ConfigDir + "/controller-manager.conf", ConfigDir + "/scheduler.conf", l.Kubelet.Kubeconfig} {
-		host := hostname(l.Servers[file])
-		isOtherAddress := net.ParseIP(host).IsGlobalUnicast() && host != own && host != endpoint
-		isServed := slices.ContainsFunc(append(l.alsoServed(), served), func(chain []*x509.Certificate) bool {
-			return len(chain) > 0 && chain[0].VerifyHostname(host) == nil
-		})
-		if isOtherAddress && !isServed {
-			l.foreignServers[file] = l.Servers[file]
+	for file, server := range l.Servers {
+		if l.IsForeignServer(file, server) {
+			l.foreignServers[file] = server
 			delete(l.Servers, file)
 		}
 	}
+}
+
+// IsForeignServer reports whether a kubeconfig with this server would count as that of another master. kubeadm lets the
+// components and the kubelet of a master use the API server of that master, or the one in admin.conf. Any other IP
+// address, for which this master's certificate is not valid, is that of another master.
+func (l Layout) IsForeignServer(file, server string) bool {
+	if !slices.Contains([]string{ConfigDir + "/controller-manager.conf", ConfigDir + "/scheduler.conf", l.Kubelet.Kubeconfig}, file) {
+		return false
+	}
+	api, _ := l.Pods.Component(APIServer)
+	host, own, endpoint := hostname(server), api.Args.Value("advertise-address"), hostname(l.Servers[ConfigDir+"/admin.conf"])
+	isOtherAddress := net.ParseIP(host).IsGlobalUnicast() && host != own && host != endpoint
+	if own == "" || endpoint == "" || !isOtherAddress {
+		return false
+	}
+	served, _ := l.Chain(l.pki("apiserver.crt")) // A lost certificate is valid for no address.
+	return !slices.ContainsFunc(append(l.alsoServed(), served), func(chain []*x509.Certificate) bool {
+		return len(chain) > 0 && chain[0].VerifyHostname(host) == nil
+	})
 }
 
 // httpsHosts returns the hosts of those URLs that use TLS.

@@ -73,6 +73,8 @@ type fakeMaster struct {
 	ca    nodetest.Pair
 	now   time.Time
 	peers map[string]engine.Probe
+
+	mustGoOn bool
 }
 
 func newFakeMaster(t *testing.T) *fakeMaster {
@@ -85,6 +87,8 @@ func newFakeMaster(t *testing.T) *fakeMaster {
 }
 
 func (m *fakeMaster) RunView() inrun.View { return m }
+
+func (m *fakeMaster) MustGoOn() bool { return m.mustGoOn }
 
 // OtherHosts returns the other masters, as the engine does.
 func (m *fakeMaster) OtherHosts(context.Context, func([]string, bool) bool) map[string]engine.Probe {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/signer"
@@ -30,12 +31,12 @@ import (
 type GenKubeconfig struct {
 	Name          string          `yaml:"name" required:"true" examples:"[kubelet, ops]" doc:"admin, super-admin, controller-manager, scheduler, kubelet, or a name of your own"`
 	ClientName    string          `yaml:"client_name" examples:"[jane]" doc:"common name of the certificate; for the five known names the default is that of the existing file, or else kubeadm's"`
-	Organizations []string        `yaml:"organizations" examples:"[[ops]]" doc:"organizations (groups), with defaults as for client_name; a new client_name in another path gets none"`
+	Organizations []string        `yaml:"organizations" examples:"[[ops]]" doc:"organizations (groups), with defaults as for client_name; none for a name of your own, or a new client_name in another path"`
 	Path          string          `yaml:"path" examples:"[/etc/kubernetes/ops.conf]" doc:"path of the kubeconfig; /etc/kubernetes/NAME.conf if not set"`
-	Server        string          `yaml:"server" examples:"[https://10.0.0.1:6443]" doc:"server URL for a new file; an existing file keeps its own, with a warning"`
+	Server        string          `yaml:"server" examples:"[https://10.0.0.1:6443]" doc:"URL of the API server; by default that of the existing file, or else the cluster's"`
 	Before        schema.Duration `yaml:"before" default:"30d" doc:"replace the file if its certificate expires within this time"`
 	Force         bool            `yaml:"force" doc:"replace the file even if it is valid"`
-	Rotate        bool            `yaml:"rotate" default:"true" doc:"for kubelet: write certificate and key to the file that the kubelet rotates (kubelet-client-current.pem), and refer to it in kubelet.conf"`
+	Rotate        bool            `yaml:"rotate" default:"true" doc:"for kubelet: write certificate and key to the file that the kubelet rotates (kubelet-client-current.pem), and refer to it in kubelet.conf; with false, the kubeconfig embeds them"`
 	Config        string          `yaml:"config" examples:"[/etc/kubernetes/kubeadm.yaml]" doc:"a kubeadm configuration file on the host; by default one is generated from the files on disk"`
 	Signer        string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"as for renew-certs"`
 
@@ -46,11 +47,12 @@ type GenKubeconfig struct {
 	isConfirmedWorker bool
 
 	// The first Check decides these.
-	onlyCAIsWrong  bool      // The certificate is good, so only the copy of the CA is replaced.
-	closing        closing   // The file is open to other users.
-	lacksDirectory bool      // The directory of the file has to be made.
-	remoteSigner   signer.CA // Its Host is nil unless another master signs.
-	warnings       []string  // They say what was guessed.
+	onlyCAIsWrong     bool      // The certificate is good, so only the copy of the CA is replaced.
+	onlyServerDiffers bool      // The rest of the file stays as it is.
+	closing           closing   // The file is open to other users.
+	lacksDirectory    bool      // The directory of the file has to be made.
+	remoteSigner      signer.CA // Its Host is nil unless another master signs.
+	warnings          []string  // They say what was guessed.
 
 	// Apply leaves these for the second Check and for Revert.
 	applied  bool
@@ -72,7 +74,7 @@ func GenKubeconfigSpec() engine.Spec {
 		Doc: `Uses the host's kubeadm (kubeadm kubeconfig user). The new file is written to a
 temporary directory, with mode 0600, and checked: it must parse, certificate and
 key must match, and the common name, organizations and CA must be correct. It gets
-the server URL and CA bundle of the existing file, and then replaces it
+the CA bundle and, by default, the server of the existing file, and then replaces it
 atomically, with the same owner and mode. If anything fails, the old file is
 unchanged. Missing directories are created with mode 0755. Other users and clusters
 in the file stay, whichever context is current.
@@ -82,7 +84,10 @@ valid file is not changed: renew-certs already renews admin.conf,
 controller-manager.conf and scheduler.conf. One that is damaged, lacks its key or is
 not signed by the CA is replaced, and keeps its dates unless it is due. If only its
 copy of the CA is damaged, foreign or outdated, only that is replaced, for which the
-CA key is not needed.
+CA key is not needed. The same goes for another server.
+
+The node's own kubeconfigs, such as admin.conf, keep their users. Another
+client_name needs a path.
 
 In a file with several users or clusters, in YAML or JSON, only the step's own entry
 changes. That is the user whose certificate has the common name and is signed by
@@ -154,14 +159,21 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	if err != nil {
 		return engine.Result{}, err
 	}
+	if err := cmp.Or(a.checkKeepsUser(old, layout), a.checkServerFits(layout)); err != nil {
+		warnings, err := refuseNewRun(p, err)
+		return engine.Result{Warnings: warnings}, err
+	}
 	res, err := a.checkExisting(ctx, p, old, layout, now)
 	if err != nil {
+		return res, err
+	}
+	if res, err = a.addChangeOfServer(p, res, old, layout); err != nil {
 		return res, err
 	}
 	if err := a.checkAccess(ctx, p, old, &res); err != nil {
 		return engine.Result{}, err
 	}
-	res.Warnings = slices.Concat(res.Warnings, a.warnOfUser(old), a.warnOfUnusedArguments(ctx, p, old, layout), lookup.StrayManifest(ctx, p, a.path(), nil))
+	res.Warnings = slices.Concat(res.Warnings, a.warnOfUser(old), missingConfig(ctx, p, a.Config), lookup.StrayManifest(ctx, p, a.path(), nil))
 	return res, nil
 }
 
@@ -169,9 +181,12 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 func (a *GenKubeconfig) checkExisting(ctx context.Context, p engine.Probe, old existingKubeconfig, layout kube.Layout, now time.Time) (engine.Result, error) {
 	problem := a.certificateProblem(old, layout, now)
 	if problem != "" && a.staysWithIssuer(old.client, layout, now) {
-		a.warnings = []string{display.Message("%s is from %q, so it is not replaced; get a new one from that issuer, "+
-			"or let the cluster's CA sign it with --set change_issuer=true", a.path(), old.client.Leaf().Issuer.String())}
-		problem = ""
+		stays := display.Errorf("%s is from %q, so it is not replaced; get a new one from that issuer, "+
+			"or let the cluster's CA sign it with --set change_issuer=true", a.path(), old.client.Leaf().Issuer.String())
+		if a.refusesToKeep(p, old, layout) {
+			return engine.Result{}, refusal.Of(stays, a.path())
+		}
+		a.warnings, problem = []string{stays.Error()}, ""
 	}
 	a.onlyCAIsWrong = problem == "" && old.hasWrongCA
 	change := engine.Change{Subject: a.path(), Path: a.path()}
@@ -186,12 +201,15 @@ func (a *GenKubeconfig) checkExisting(ctx context.Context, p engine.Probe, old e
 		change.To = "as in ca.crt"
 		change.Cost = node.KeepsAPI(renewalTakes)
 		return engine.Result{Changes: []engine.Change{change}}, nil
+	case a.applied && a.onlyServerDiffers:
+		change.To = a.Server
+		return engine.Result{Done: []engine.Change{change}, Warnings: a.warnings}, nil
 	case a.applied:
 		change.To = old.client.Expiry()
 		change.After = old.client.Evidence()
 		return engine.Result{Done: []engine.Change{change}, Findings: a.findings, Warnings: a.warnings}, nil
 	}
-	return engine.Result{Warnings: slices.Concat(a.warnings, a.warnOfGroups(old, false))}, nil
+	return engine.Result{Warnings: a.warnings}, nil
 }
 
 // certificateProblem says why the existing file needs a new certificate, or returns "".
@@ -207,16 +225,32 @@ func (a *GenKubeconfig) certificateProblem(old existingKubeconfig, layout kube.L
 		return stateAndTimeLeft(old.client, state, now)
 	case verdict.IsDamaged:
 		return damageOf(old.client)
-	case a.ClientName != "" && leaf.Subject.CommonName != a.ClientName:
-		return "for " + leaf.Subject.CommonName
-	case a.hasOtherGroups(leaf.Subject):
-		return display.Message("has the groups %q, not %q", leaf.Subject.Organization, a.Organizations)
 	case a.mustStartRotation(layout, now):
 		return layout.Kubelet.NotRotated()
+	}
+	return a.unmetArgument(old, layout)
+}
+
+// unmetArgument says why the arguments ask for another certificate than the existing one, which must be readable.
+// It returns "" if they do not.
+func (a *GenKubeconfig) unmetArgument(old existingKubeconfig, layout kube.Layout) string {
+	subject := old.client.Leaf().Subject
+	switch {
+	case a.ClientName != "" && subject.CommonName != a.ClientName:
+		return "for " + subject.CommonName
+	case a.hasOtherGroups(subject):
+		return display.Message("has the groups %q, not %q", subject.Organization, a.Organizations)
+	case a.Name == kubelet && !a.Rotate && old.client.KeyFile == layout.Kubelet.ClientPEM:
+		return display.Message("refers to the certificate that the kubelet rotates")
 	case a.Force && !a.applied:
 		return display.Message("forced")
 	}
 	return ""
+}
+
+// refusesToKeep reports whether the step fails if a working certificate cannot be replaced.
+func (a *GenKubeconfig) refusesToKeep(p engine.Probe, old existingKubeconfig, layout kube.Layout) bool {
+	return a.unmetArgument(old, layout) != "" && !inrun.Of(p).MustGoOn()
 }
 
 // planNewCertificate returns the change that fixes a problem of the certificate, or says why this host cannot make it.
@@ -226,7 +260,7 @@ func (a *GenKubeconfig) planNewCertificate(
 	if !a.canGetCertificateHere(old, layout, now) && !a.findRemoteSigner(ctx, p, old, layout) {
 		what := display.Message("%s needs a new certificate, but the key of the CA is not on this host", a.path())
 		stillWorks := old.client.Sound() && old.client.State(now, 0) == kube.OK
-		if a.Name == kubelet && stillWorks {
+		if a.Name == kubelet && stillWorks && !a.refusesToKeep(p, old, layout) {
 			return engine.Result{Findings: []engine.Finding{engine.NewFinding(what, advice.Run(advice.Renew))}}, nil
 		}
 		return engine.Result{}, display.Errorf("%s (%s); have one signed by the CA, or restore the file from a backup", what, problem)
@@ -246,7 +280,7 @@ func (a *GenKubeconfig) planNewCertificate(
 	if err != nil {
 		return engine.Result{}, err
 	}
-	a.warnings = slices.Concat(cluster.warnings, ofIssuer, ofLoss, a.warnOfGroups(old, true))
+	a.warnings = slices.Concat(cluster.warnings, ofIssuer, ofLoss, a.warnOfGroups(old))
 	change := engine.Change{
 		Subject: a.path(),
 		Path:    a.path(),
@@ -319,6 +353,9 @@ func (a *GenKubeconfig) checkCanGenerate(ctx context.Context, p engine.Probe, ol
 	if a.Signer != byCertbook && version.Has(kube.KubeconfigConfig) {
 		config, err = a.configuration(ctx, p, layout, version)
 	}
+	if a.Signer == byCertbook {
+		config, _, err = a.signersConfiguration(ctx, p)
+	}
 	return cmp.Or(err, a.checkLastsLongEnough(config))
 }
 
@@ -334,7 +371,15 @@ func (a *GenKubeconfig) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	a.old = old.client
-	err = a.renew(ctx, h, layout, old)
+	if a.closing.options.Mode != 0 {
+		err = a.files.SetAccess(ctx, h, a.path(), a.closing.options)
+	}
+	if err == nil && !a.onlyServerDiffers && !a.closing.isOnlyChange {
+		err = a.renew(ctx, h, layout, old)
+	}
+	if err == nil && a.hasOtherServer(old) {
+		err = a.replaceServer(ctx, h)
+	}
 	a.applied = err == nil
 	return err
 }
@@ -342,11 +387,6 @@ func (a *GenKubeconfig) Apply(ctx context.Context, h engine.Host) error {
 // renew does the least that helps: it replaces the copy of the CA, makes kubelet.conf refer to an
 // existing valid certificate, or generates a new one.
 func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.Layout, old existingKubeconfig) error {
-	if a.closing.options.Mode != 0 {
-		if err := a.files.SetAccess(ctx, h, a.path(), a.closing.options); err != nil || a.closing.isOnlyChange {
-			return err
-		}
-	}
 	if a.onlyCAIsWrong {
 		if done, err := a.replaceCA(ctx, h, layout, old); done || err != nil {
 			return err

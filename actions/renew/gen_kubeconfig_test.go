@@ -188,11 +188,13 @@ func (c planCase) run(t *testing.T) {
 func TestWhyAKubeconfigIsReplaced(t *testing.T) {
 	step := GenKubeconfig{Name: "admin"}
 	for name, c := range map[string]planCase{
-		"not if it is good":         {step: step},
-		"force":                     {step: GenKubeconfig{Name: "admin", Force: true}, from: "forced"},
-		"force, only once":          {step: GenKubeconfig{Name: "admin", Force: true, applied: true}},
-		"the wanted user is there":  {step: GenKubeconfig{Name: "admin", ClientName: "kubernetes-admin"}},
-		"another user is wanted":    {step: GenKubeconfig{Name: "admin", ClientName: "jane"}, from: "for kubernetes-admin"},
+		"not if it is good":        {step: step},
+		"force":                    {step: GenKubeconfig{Name: "admin", Force: true}, from: "forced"},
+		"force, only once":         {step: GenKubeconfig{Name: "admin", Force: true, applied: true}},
+		"the wanted user is there": {step: GenKubeconfig{Name: "admin", ClientName: "kubernetes-admin"}},
+		"another user is wanted": {step: GenKubeconfig{Name: "admin", ClientName: "kubernetes-admin"}, from: "for jane", set: func(m *fakeMaster) {
+			m.putKubeconfig(admin, m.issue("jane", 100))
+		}},
 		"another file is defective": {step: step, set: func(m *fakeMaster) { m.putRotated(m.issue("system:node:other", 100)); m.breakScheduler() }},
 		"the key does not fit": {step: step, from: "does not match its private key", set: func(m *fakeMaster) {
 			m.putKubeconfig(admin, nodetest.Pair{Cert: m.issue("kubernetes-admin", 100).Cert, Key: m.ca.Key})
@@ -234,8 +236,8 @@ func TestPlanOfAKubeconfigFailsWhereTheRunWould(t *testing.T) {
 		"without kubeadm":                  {step: forced, set: func(m *fakeMaster) { m.Kubeadm = "" }, err: "kubeadm"},
 		"without the configuration":        {step: withConfig, err: "config: this host has no file /none"},
 		"which kubeadm 1.19 does not read": {step: withConfig, set: func(m *fakeMaster) { m.Kubeadm = "v1.19.0" }, from: "forced"},
-		"and Certbook's signer does not":   {step: byOpenssl, set: (*fakeMaster).installOpenssl, from: "forced"},
-		"but that one does need openssl":   {step: byOpenssl, err: "install the package openssl"},
+		"but Certbook's signer does":       {step: byOpenssl, set: (*fakeMaster).installOpenssl, err: "config: this host has no file /none"},
+		"and that one needs openssl":       {step: byOpenssl, err: "install the package openssl"},
 		"no other master signs admin.conf": {step: forced, set: func(m *fakeMaster) { m.leaveKeyOfCAToPeer(); m.Delete(admin) }, err: "is not on this host"},
 	} {
 		t.Run(name, c.run)

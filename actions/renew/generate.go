@@ -6,7 +6,9 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
+	"fmt"
 	"path"
+	"time"
 
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/lookup"
@@ -52,11 +54,11 @@ func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, facts hostF
 	return a.replace(ctx, h, request)
 }
 
-// cluster returns the server and the CAs for the file. The server is the old file's, or else that of the argument, or
+// cluster returns the server and the CAs for the file. The server is that of the argument, or else the old file's, or
 // else that of the best source. A file with a name of the user's is new, so nothing about it is a guess.
 func (a *GenKubeconfig) cluster(ctx context.Context, p engine.Probe, layout kube.Layout, old existingKubeconfig) chosenCluster {
 	chosen := hostFacts{layout: layout, sources: newSources(ctx, p)}.findCluster(ctx, a.path(), clusterCA(layout).Chain)
-	if given := cmp.Or(old.cluster.Server, a.Server); given != "" {
+	if given := cmp.Or(a.Server, old.cluster.Server); given != "" {
 		chosen.server, chosen.warnings = given, nil
 	}
 	if catalog.Named(path.Base(a.path())).Name == "" {
@@ -95,7 +97,8 @@ func (a *GenKubeconfig) issuer(ctx context.Context, h engine.Host, facts hostFac
 	case keepsDates && signer.Ready(ctx, h) == nil:
 		return &issue.Signer{CA: signingCA, Dates: pki.DatesOf(old.client.Leaf())}, nil
 	case a.Signer == byCertbook || kubeadmCannotSign:
-		return &issue.Signer{CA: signingCA, Dates: pki.NewDates(facts.now, year)}, nil
+		_, validity, err := a.signersConfiguration(ctx, h)
+		return &issue.Signer{CA: signingCA, Dates: pki.NewDates(facts.now, validity)}, err
 	case !facts.version.Has(kube.KubeconfigConfig):
 		return &issue.KubeadmUser{Layout: facts.layout, Version: facts.version}, nil
 	}
@@ -108,6 +111,27 @@ func (a *GenKubeconfig) configuration(ctx context.Context, p engine.Probe, layou
 	if a.Config == "" {
 		return diskConfig(layout, version, a.Before)
 	}
+	return a.givenConfig(ctx, p)
+}
+
+// signersConfiguration returns the file that the argument config names, or nil, and the validity for which Certbook signs.
+// A certificate that the kubelet rotates only has to last until then, so it needs no configuration.
+func (a *GenKubeconfig) signersConfiguration(ctx context.Context, p engine.Probe) (config []byte, validity time.Duration, err error) {
+	if a.Config == "" || a.rotates() {
+		return nil, year, nil
+	}
+	if config, err = a.givenConfig(ctx, p); err != nil {
+		return nil, 0, err
+	}
+	configured, err := kube.ConfiguredValidity(config)
+	if err != nil {
+		return nil, 0, fmt.Errorf("config: %s: %w", a.Config, err)
+	}
+	return config, cmp.Or(configured, year), nil
+}
+
+// givenConfig reads the file that the argument config names.
+func (a *GenKubeconfig) givenConfig(ctx context.Context, p engine.Probe) ([]byte, error) {
 	f, err := node.ReadFile(ctx, p, a.Config)
 	if err != nil {
 		return nil, err

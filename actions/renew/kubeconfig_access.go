@@ -31,7 +31,7 @@ func (a *GenKubeconfig) checkAccess(ctx context.Context, p engine.Probe, old exi
 		return nil
 	}
 	closed, isInHome, err := accounts.CloseInHome(ctx, p, engine.File(old.file))
-	getsKey := len(res.Changes) > 0 && !a.onlyCAIsWrong
+	getsKey := len(res.Changes) > 0 && !a.onlyCAIsWrong && !a.onlyServerDiffers
 	switch {
 	case err != nil:
 		return err

@@ -47,6 +47,38 @@ func isHostAndPort(server string) bool {
 	return err == nil && !strings.Contains(server, "/")
 }
 
+// checkKeepsUser refuses to give one of the node's own kubeconfigs to another user, unless name and path both name it.
+func (a *GenKubeconfig) checkKeepsUser(old existingKubeconfig, layout kube.Layout) error {
+	leaf := old.client.Leaf()
+	isOldUser := leaf != nil && leaf.Subject.CommonName == a.ClientName
+	if a.ClientName == "" || isOldUser || a.isConfirmedWorker {
+		return nil
+	}
+	for _, file := range []string{a.path(), old.file.Target} {
+		name, user := usualUserOf(file, layout)
+		isMeant := name == a.Name && a.Path != "" && file == a.path()
+		if user != "" && user != a.ClientName && !isMeant {
+			return refusal.Of(display.Errorf("%s belongs to this node, and must not be given to the user %s; set path to a file for that user",
+				file, a.ClientName), file)
+		}
+	}
+	return nil
+}
+
+// usualUserOf returns the argument name for one of the node's own kubeconfigs, and the user that kubeadm gives it.
+// The user is "" for any other file, and for a kubelet whose node is unknown.
+func usualUserOf(file string, layout kube.Layout) (name, user string) {
+	if file == layout.Kubelet.Kubeconfig && layout.Node.Name != "" {
+		return kubelet, nodeUser(layout)
+	}
+	name = strings.TrimSuffix(path.Base(file), ".conf")
+	usual, isOfKubeadm := kube.IssuedConf(name)
+	if !isOfKubeadm || file != path.Join(kube.ConfigDir, name+".conf") {
+		return "", ""
+	}
+	return name, usual.User
+}
+
 // checkDestination refuses a path to which the new certificate cannot or must not be written.
 func (a *GenKubeconfig) checkDestination(ctx context.Context, p engine.Probe, old existingKubeconfig, layout kube.Layout) error {
 	if a.Path == "" || a.Path == layout.Kubelet.Kubeconfig {

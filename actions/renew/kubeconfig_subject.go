@@ -14,7 +14,7 @@ import (
 )
 
 // This file decides for which user and groups gen-kubeconfig issues a certificate. Organizations is nil if the step
-// leaves the groups open, and empty if it asks for none.
+// leaves it out. A known name then has its default groups, and any other name has none.
 
 // subject returns the subject for the new certificate. What the arguments leave out comes from defaultSubject.
 func (a *GenKubeconfig) subject(old existingKubeconfig, layout kube.Layout, version kube.Version) (pkix.Name, error) {
@@ -82,30 +82,29 @@ func (a *GenKubeconfig) warnOfUser(old existingKubeconfig) []string {
 	return []string{display.Message("%s is for the user %s, who may have other rights than %s needs; kubeadm uses client_name: %s", a.path(), user, a.Name, usual.User)}
 }
 
-// hasOtherGroups reports whether the step names groups, and a subject does not have exactly those.
+// keepsGroups reports whether the step leaves the groups to the existing certificate, or to kubeadm.
+func (a *GenKubeconfig) keepsGroups() bool { return a.Organizations == nil && a.hasKnownName() }
+
+// hasOtherGroups reports whether a subject does not have exactly the groups that the step asks for.
 func (a *GenKubeconfig) hasOtherGroups(subject pkix.Name) bool {
-	return a.Organizations != nil && !slices.Equal(asSet(a.Organizations), asSet(subject.Organization))
+	return !a.keepsGroups() && !slices.Equal(asSet(a.Organizations), asSet(subject.Organization))
 }
 
-// warnOfGroups names the rights that somebody keeps or lacks, although the step suggests otherwise.
-func (a *GenKubeconfig) warnOfGroups(old existingKubeconfig, isReplaced bool) []string {
+// warnOfGroups names the rights that somebody keeps or lacks after a new certificate, although the step suggests otherwise.
+func (a *GenKubeconfig) warnOfGroups(old existingKubeconfig) []string {
 	leaf := old.client.Leaf()
 	if a.Organizations == nil && a.isForNewUser(leaf) {
 		return []string{display.Message("the user %s in %s gets no groups; name them in organizations", a.ClientName, a.path())}
 	}
-	keepsGroups := a.Organizations == nil && a.hasKnownName()
-	if leaf == nil || keepsGroups || a.Name == kubelet {
+	if leaf == nil || a.keepsGroups() || a.Name == kubelet {
 		return nil
 	}
 	extra := slices.DeleteFunc(asSet(leaf.Subject.Organization), func(group string) bool { return slices.Contains(a.Organizations, group) })
-	switch {
-	case len(extra) == 0:
+	if len(extra) == 0 {
 		return nil
-	case isReplaced:
-		return []string{display.Message("a certificate cannot be revoked, so any copy of the old %s keeps the groups %q until %s",
-			a.path(), extra, date(leaf.NotAfter))}
 	}
-	return []string{display.Message("%s has the groups %q until it gets a new certificate; name them in organizations, or write organizations: []", a.path(), extra)}
+	return []string{display.Message("a certificate cannot be revoked, so any copy of the old %s keeps the groups %q until %s",
+		a.path(), extra, date(leaf.NotAfter))}
 }
 
 func asSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

@@ -28,10 +28,10 @@ type RenewCerts struct {
 	Names    []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates, by kubeadm's names; all by default, or with [all]"`
 	Force    bool            `yaml:"force" doc:"also renew certificates that are not due"`
 	Missing  string          `yaml:"missing" default:"fail" enum:"fail|skip|generate" doc:"what to do if a required certificate is missing"`
-	External string          `yaml:"external" default:"fail" enum:"fail|skip" doc:"what to do if a certificate is due, but its CA key is not on this host"`
+	External string          `yaml:"external" default:"fail" enum:"fail|skip" doc:"what to do if a certificate is due, forced or given a validity, but its CA key is not on this host"`
 	Config   string          `yaml:"config" examples:"[/etc/kubernetes/kubeadm.yaml]" doc:"a kubeadm configuration file on the host; by default the cluster's, or one generated from the files on disk if the API cannot be reached"`
 
-	Validity   schema.Duration `yaml:"validity" examples:"[1825d]" doc:"have Certbook sign for this period, up to the CA's expiry; also renews certificates with a different validity"`
+	Validity   schema.Duration `yaml:"validity" examples:"[1825d]" doc:"have Certbook sign for this period, up to the CA's expiry, whatever config says; also renews certificates with a different validity"`
 	Signer     string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"certbook needs only openssl on the host"`
 	AddSANs    []string        `yaml:"add_sans" examples:"[[api.example, 192.0.2.7]]" doc:"SANs to add to apiserver or, if names excludes it, to the selected etcd serving certificates"`
 	RemoveSANs []string        `yaml:"remove_sans" examples:"[[old.example]]" doc:"SANs to remove"`
@@ -49,7 +49,7 @@ type RenewCerts struct {
 	version        kube.Version         // the version of kubeadm, or else that of the cluster
 	config         []byte               // the configuration for kubeadm; nil lets it read the cluster's
 
-	unusedArguments []string // These warnings name the arguments that have no effect on the host.
+	unusedArguments []string // These warnings name what the arguments leave out on the host.
 
 	// Apply leaves these for the second Check and for Revert. The first Check may set the last two.
 	applied  bool
@@ -113,9 +113,9 @@ Plans and runs also warn if kubeadm would drop attributes of a certificate from
 another tool (country, unit, URIs, extra key usages, an unusual key type).
 
 A working certificate of another issuer is left alone by validity, and by force
-unless the command has --set force=true. If it must be replaced, the run asks first;
-with --yes it needs --set change_issuer=true. An unattended run never changes an
-issuer.
+unless the command has --set force=true; the step then needs external: skip. If it
+must be replaced, the run asks first; with --yes it needs --set change_issuer=true.
+An unattended run never changes an issuer.
 
 If the CA key is on another control-plane node only, such a certificate is signed
 there, and so is one that has expired. A host of the group etcd also gets due ones
@@ -199,7 +199,9 @@ func (a *RenewCerts) find(ctx context.Context, p engine.Probe, layout kube.Layou
 	if len(chosen.problems) > 0 {
 		return res, errors.New(strings.Join(chosen.problems, "; "))
 	}
-	a.unusedArguments = a.warnOfUnusedArguments(ctx, p, chosen.found, now)
+	if a.unusedArguments, err = a.checkUnusedArguments(ctx, p, chosen.found, now); err != nil {
+		return res, err
+	}
 	res.Warnings = append(res.Warnings, a.unusedArguments...)
 	if len(a.targets) == 0 {
 		return res, nil

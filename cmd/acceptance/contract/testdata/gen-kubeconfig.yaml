@@ -7,10 +7,10 @@
     judge: subject_is etc/kubernetes/ci.conf CN=ci,O=viewers
     then:
       with: {name: ci, client_name: ci}
-      warns: has the groups ["viewers"] until it gets a new certificate
+      warns: any copy of the old /etc/kubernetes/ci.conf keeps the groups ["viewers"]
+      judge: subject_is etc/kubernetes/ci.conf CN=ci
       then:
         with: {name: ci, client_name: jane, organizations: [], signer: certbook}
-        warns: cannot be revoked
         judge: subject_is etc/kubernetes/ci.conf CN=jane
 - name: groups in any order, and twice
   full: true
@@ -25,10 +25,29 @@
     stat_is %a srv/ci 755
   then:
     with: {name: admin, path: /srv/ci/config, server: "https://other.example:6443"}
-    warns: "server: the existing /srv/ci/config keeps its own, https://api.example:6443"
+    given: x509 srv/ci/config -serial >../serial
+    judge: grep https://other.example:6443 srv/ci/config; has ../serial "$(x509 srv/ci/config -serial)"
+- name: a new server with a new certificate, and their rollback
+  full: true
+  running: true
+  given: cp etc/kubernetes/admin.conf srv/real; cp srv/real ../before; ln -s real srv/link
+  with: {name: admin, path: /srv/link, server: "https://other.example:6443"}
+  judge: grep https://other.example:6443 srv/real; lasts srv/real 365; test -L srv/link
+  undone: cmp srv/real ../before
+- name: the validity of a config
+  full: true
+  given: "put srv/kubeadm.yaml '{apiVersion: kubeadm.k8s.io/v1beta4, kind: ClusterConfiguration, certificateValidityPeriod: 2400h}'"
+  with: {name: ci, client_name: ci, config: /srv/kubeadm.yaml, signer: certbook}
+  judge: lasts etc/kubernetes/ci.conf 100
+- {name: admin.conf for another user, with: {name: admin, client_name: jane}, refused: set path to a file for that user}
+- name: a link to admin.conf
+  full: true
+  given: ln -s ../etc/kubernetes/admin.conf srv/jane
+  with: {name: admin, client_name: jane, path: /srv/jane}
+  refused: /etc/kubernetes/admin.conf belongs to this node
 - name: another user keeps the groups of the file
   full: true
-  with: {name: admin, client_name: jane}
+  with: {name: admin, client_name: jane, path: /etc/kubernetes/admin.conf}
   warns: "kubeadm uses client_name: kubernetes-admin"
   judge: subject_is etc/kubernetes/admin.conf CN=jane,O=kubeadm:cluster-admins
 - name: another user is no administrator by default
@@ -49,8 +68,8 @@
 - name: a kubelet that no longer rotates
   full: true
   with: {name: kubelet, rotate: false}
-  warns: "for one now, set force: true"
-  then: {with: {name: kubelet, rotate: false, force: true}, repeats: true, judge: lasts etc/kubernetes/kubelet.conf 365}
+  judge: grep client-key-data etc/kubernetes/kubelet.conf; lasts etc/kubernetes/kubelet.conf 365
+  then: {with: {name: kubelet}, judge: grep kubelet-client-current.pem etc/kubernetes/kubelet.conf}
 - name: the kubelet of another node
   full: true
   with: {name: kubelet, client_name: "system:node:w1", path: /srv/w1.conf}

@@ -28,12 +28,13 @@
   then:
     with: {names: [front-proxy-client], external: skip, validity: 100d}
     warns: validity does not apply to front-proxy-client
+    then: {with: {names: [front-proxy-client], before: 1d, validity: 100d}, refused: "set external: skip"}
 - name: the validity of a config
   full: true
   given: "put srv/kubeadm.yaml '{apiVersion: kubeadm.k8s.io/v1beta4, kind: ClusterConfiguration, certificateValidityPeriod: 2400h}'"
   with: {names: [apiserver], config: /srv/kubeadm.yaml, signer: certbook}
   judge: lasts etc/kubernetes/pki/apiserver.crt 100
-  then: {with: {names: [apiserver], config: /srv/kubeadm.yaml, validity: 100d}, warns: /srv/kubeadm.yaml is not used}
+  then: {with: {names: [apiserver], config: /srv/kubeadm.yaml, validity: 200d}, judge: lasts etc/kubernetes/pki/apiserver.crt 200}
 - {name: a missing config while nothing is due, with: {before: 1d, config: /srv/none}, warns: /srv/none matches nothing}
 - {name: no names, with: {names: []}, warns: names is an empty list}
 - {name: a misspelled name, with: {names: [api-server]}, refused: 'did you mean "apiserver"'}
