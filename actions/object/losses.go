@@ -40,9 +40,14 @@ func (c client) decide(ctx context.Context, seen preview) (wanted fields.Object,
 
 // refuse marks an error that no retry mends. A plan relies on it, unless an earlier step may change the object.
 func (c client) refuse(err error) error {
-	_, earlier := inrun.Of(c.host).SoFar()
-	if !slices.ContainsFunc(earlier, func(change engine.Change) bool { return change.Subject == c.id.String() }) {
-		err = refusal.Of(err, c.kubeconfig) // With a path, the plan also allows for what a command may do.
+	run := inrun.Of(c.host)
+	_, earlier := run.SoFar()
+	switch {
+	case slices.ContainsFunc(earlier, func(change engine.Change) bool { return change.Subject == c.id.String() }):
+	case run.HasAction("run-command"):
+		err = refusal.Of(err, c.kubeconfig) // With a path, the plan allows for what an earlier command may do.
+	default:
+		err = refusal.Of(err)
 	}
 	return refusal.Final(err, advice.Advice{})
 }

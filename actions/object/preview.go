@@ -88,16 +88,23 @@ func (a *KubeObject) dryRun(ctx context.Context, c client, run runner, dir chang
 	if err != nil {
 		return preview{}, err
 	}
-	args := []string{placeholdersProgram, c.optionalPath(string(dir)), string(c.id.json()), removal, strconv.Itoa(len(files))}
+	fileArgs := []string{strconv.Itoa(len(files))}
 	for _, key := range slices.Sorted(maps.Keys(files)) {
-		args = append(args, key, c.host.Path(files[key]))
+		fileArgs = append(fileArgs, key, c.host.Path(files[key]))
 	}
 	if len(files) > 0 {
 		text = text[:len(text)-1] // The script adds the data.
 	}
-	script := wrap(engine.Script("compare "+c.id.String(), previewScript, args...), node.KubectlCommand(c.host, c.kubeconfig))
-	script.Stdin = text
-	list, err := objects(ctx, run, script, 4)
+	compare := func(flag string) ([]fields.Object, error) {
+		args := append([]string{placeholdersProgram, c.optionalPath(string(dir)), string(c.id.json()), removal, flag}, fileArgs...)
+		script := wrap(engine.Script("compare "+c.id.String(), previewScript, args...), node.KubectlCommand(c.host, c.kubeconfig))
+		script.Stdin = text
+		return objects(ctx, run, script, 4)
+	}
+	list, err := compare("")
+	if rejectsNull(err) { // The API server still refuses unknown fields.
+		list, err = compare("--validate=false")
+	}
 	if err != nil {
 		return preview{}, c.explainDryRun(ctx, err)
 	}
@@ -136,6 +143,12 @@ func (c client) explainDryRun(ctx context.Context, err error) error {
 func lacksDryRun(err error) bool {
 	exit, hasFailed := errors.AsType[*engine.ExitError](err)
 	return kubeapi.LacksFlag(err, "--server-side") || hasFailed && strings.Contains(exit.Stderr, `for "--dry-run" flag`)
+}
+
+// rejectsNull reports whether kubectl has validated the manifest itself, as old ones do, and has met a null for a label or a key.
+func rejectsNull(err error) bool {
+	exit, hasFailed := errors.AsType[*engine.ExitError](err)
+	return hasFailed && strings.Contains(exit.Stderr, `unknown object type "nil"`)
 }
 
 // isInvalid reports whether the API server has refused the content of an object.

@@ -303,6 +303,9 @@ func nullsInSecrets(s objectSite) {
 	s.certbook(0, "rollback --yes "+run)
 	require.Equal(s.t, "a=1; b=2; c=3;", s.data("nulls"))
 	require.Equal(s.t, "yes", s.get("secret nulls", "{{.metadata.annotations.paused}}"))
+
+	s.book("hosts: e1", "manifest: {apiVersion: v1, kind: Secret, metadata: {name: nulls}, data: {a: null}, misspelled: true}")
+	require.Contains(s.t, s.certbook(1, "plan mine.yaml"), "misspelled")
 }
 
 func wholeMappings(s objectSite) {
