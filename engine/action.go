@@ -178,6 +178,7 @@ type (
 	rechecker    = contract.Rechecker[Result, Finding]        // It tells what a repeated check could not see.
 	describer    = contract.Describer                         // It has facts that depend on its arguments.
 
+	controllerUser = contract.ControllerUser                 // Its arguments name files of the controller.
 	restoreChecker = contract.RestoreChecker[Probe, Attempt] // It tells whether a rollback would meet a conflict.
 )
 

@@ -23,6 +23,7 @@ type Workspace struct {
 	On        string // see PlannedStep.On
 	Host      string // the host for which the step runs; "" if it runs once for all hosts, or outside of a run
 	IsCleanup bool   // The step is in finally or at always_after_host, so it has to run even if an answer is incomplete.
+	Shell     Shell  // An action that starts a program on the controller by itself does so in this shell.
 
 	replaced, scratch, parked string // see At
 

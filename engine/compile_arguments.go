@@ -250,7 +250,7 @@ type argumentFunc func(name string, e *language.Expression, env map[string]any) 
 
 // action returns the step's action for a host during a run. env has what its expressions read. The secrets in
 // its arguments are added to known, so that events lose them.
-func (s *PlannedStep) action(run, host string, env map[string]any, known *secret.Set, valueOf argumentFunc) (Action, error) {
+func (s *PlannedStep) action(run, host string, shell Shell, env map[string]any, known *secret.Set, valueOf argumentFunc) (Action, error) {
 	bound := s.bound(host)
 	secretArgs := secretArguments(s.spec)
 	keepAsWritten := func(value schema.Value) *yaml.Node { return value.Node }
@@ -281,7 +281,7 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 		return nil, firstErr
 	}
 	addPasswords(known, "", args) // One may come from the output of a step.
-	workspace := Workspace{Run: run, Step: s.workspace, On: s.On, IsCleanup: s.isCleanup, secrets: known}
+	workspace := Workspace{Run: run, Step: s.workspace, On: s.On, IsCleanup: s.isCleanup, Shell: shell, secrets: known}
 	if !s.Once {
 		workspace.Host = host
 	}
@@ -292,6 +292,7 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 		err = validate(action)
 	}
 	if err == nil {
+		shell.resolvePaths(action)
 		return action, nil
 	}
 	err = fmt.Errorf("arguments: %v", err)

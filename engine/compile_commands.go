@@ -29,14 +29,13 @@ func recordCommands(step *PlannedStep, args map[string]schema.Value, bound *boun
 	}
 }
 
-// KubeconfigWarnings names the steps that run kubectl or helm on this machine without choosing a kubeconfig. They are
-// for a user who has set KUBECONFIG, which no command inherits.
+// KubeconfigWarnings names the steps that run kubectl or helm on a local host without choosing a kubeconfig. They are
+// for a user who has set KUBECONFIG, which only commands on the controller inherit.
 func (p *Plan) KubeconfigWarnings() (warnings []string) {
 	usesDefault := func(bound *boundStep) bool { return bound != nil && bound.usesDefaultKubeconfig }
 	isWanted := func(step *PlannedStep) bool { return slices.ContainsFunc(step.bounds(), usesDefault) }
 	p.visit(isWanted, func(host string, step *PlannedStep, bound *boundStep) {
-		machine := cmp.Or(step.On, host)
-		if usesDefault(bound) && (p.isController(machine) || p.Hosts[machine].isLocal) {
+		if usesDefault(bound) && p.Hosts[cmp.Or(step.On, host)].isLocal {
 			warnings = appendNew(warnings, display.Message("%s: the step %s does not get your KUBECONFIG, so it uses ~/.kube/config, "+
 				"which may be for another cluster; add --kubeconfig=FILE to its command", step.pos, step.ID))
 		}

@@ -182,6 +182,7 @@ type Command struct {
 	Argv    []string
 	Purpose string   // what a shell script does, as in "list the containers"; messages show it instead of the script
 	Env     []string // additional variables, NAME=value; must not hold secrets
+	Dir     string   // the working directory, only for the machine that runs Certbook; "" is the usual one
 	Stdin   []byte   // never logged
 	Stdout  string   // a path on the host to which standard output is written, new or truncated, with mode 0600; "" returns it in Output
 	Mask    []string // arguments and parts of the output that must not be logged

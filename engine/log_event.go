@@ -306,6 +306,7 @@ type PreviousRun struct {
 // Invocation is what a run was started with, so that it can be resumed.
 type Invocation struct {
 	HostChoice
+	Shell // Releases up to 0.15.0 have not logged it.
 
 	Playbook  string   `json:"playbook"`           // name or file
 	BasedOn   string   `json:"based_on,omitempty"` // the built-in playbook that it is, or is a copy of

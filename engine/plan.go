@@ -22,6 +22,8 @@ type RunInfo struct {
 	Plan    bool      // nothing is changed
 
 	Operation string // of a run that resumes another: the ID of the first attempt, which is run.id in expressions
+
+	Shell Shell // The steps on the controller work in it.
 }
 
 func (r RunInfo) operation() string { return cmp.Or(r.Operation, r.ID) }

@@ -42,7 +42,7 @@ func (r *recorder) RunView() runView { return stepView{s: r.s} }
 func (r *recorder) command(c Command, effect string, run func(Command) (Output, error)) (Output, error) {
 	started := r.s.Now()
 	c.Mask = slices.Concat(c.Mask, r.s.secrets.Masks())
-	out, err := run(c)
+	out, err := run(r.s.inShell(c))
 	e := Event{Kind: CommandRun, Argv: c.Line(), Code: out.Code, Attempt: r.s.attempt, Millis: r.s.Now().Sub(started).Milliseconds()}
 	e.Effect, e.Message = effect, mask(c.Purpose, c.Mask)
 	if err = maskError(err, c.Mask); err != nil {

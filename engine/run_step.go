@@ -204,7 +204,7 @@ func (s *stepRun) actionIn(run string, valueOf argumentFunc) (Action, error) {
 	if err := s.checkLostOutputs(exprs...); err != nil {
 		return nil, err
 	}
-	return s.step.action(run, s.h.name, s.values(exprs...), s.secrets, valueOf)
+	return s.step.action(run, s.h.name, s.plan.Run.Shell, s.values(exprs...), s.secrets, valueOf)
 }
 
 // event emits an event of the step.

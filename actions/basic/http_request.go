@@ -167,6 +167,11 @@ func (a *HTTPRequest) whereFrom() string {
 	return display.Message("from the controller, not from the host")
 }
 
+var _ contract.ControllerUser = (*HTTPRequest)(nil)
+
+// ControllerPaths implements contract.ControllerUser.
+func (a *HTTPRequest) ControllerPaths() []*string { return []*string{&a.CA} }
+
 // roots returns the CAs of the server, nil for those of the system.
 func (a *HTTPRequest) roots() (*x509.CertPool, error) {
 	if a.CA == "" {

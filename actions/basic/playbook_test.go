@@ -31,7 +31,7 @@ func compileSteps(t *testing.T, hosts string, steps ...string) *engine.Plan {
 	book, err := schema.ParsePlaybook(&schema.Source{Name: "mine.yaml", Data: []byte(text)})
 	require.NoError(t, err)
 	inventory, err := schema.ParseInventory(&schema.Source{Name: "hosts.yaml", Data: []byte(
-		"version: 1\nhosts: {m1, m2, m3, prod-lb1, nodea}\ngroups: {masters: {hosts: [m1, m2, m3]}, proxies-eu: {hosts: prod-lb1}}")})
+		"version: 1\nhosts: {m1, m2, m3, prod-lb1, nodea: {connection: local}}\ngroups: {masters: {hosts: [m1, m2, m3]}, proxies-eu: {hosts: prod-lb1}}")})
 	require.NoError(t, err)
 	registry := engine.Registry{"run-command": RunCommandSpec(), "http-request": HTTPRequestSpec(), "assert": AssertSpec()}
 	registry["postpone"] = PostponeSpec()

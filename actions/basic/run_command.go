@@ -75,8 +75,8 @@ A process that the command starts in the background keeps running. Redirect its
 output, or the step closes that after some seconds, which can end the process.
 
 Of Certbook's environment, a command on this machine only gets PATH, HOME, USER,
-LOGNAME and TZ, and one over SSH gets nothing. Its locale is C. Set other variables,
-such as KUBECONFIG or HTTPS_PROXY, with env.
+LOGNAME and TZ, and one over SSH gets nothing. With on: controller, it also gets
+KUBECONFIG. Its locale is C. Set other variables, such as HTTPS_PROXY, with env.
 
 In the sandbox, the command is confined to the files of its simulated node. Where
 the kernel does not allow that, plans and runs say that it acts on this machine.

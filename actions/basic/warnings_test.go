@@ -85,7 +85,7 @@ func TestWildcardThatNoShellExpandsGetsAWarning(t *testing.T) {
 	}
 }
 
-func TestStepsOnTheControllerThatChooseNoKubeconfigAreNamed(t *testing.T) {
+func TestStepsOnALocalHostThatChooseNoKubeconfigAreNamed(t *testing.T) {
 	for with, isNamed := range map[string]bool{
 		"argv: [kubectl, get, nodes]":                                          true,
 		"argv: [timeout, 30, /usr/bin/helm, upgrade, '${steps.a.stdout}']":     true,
@@ -111,7 +111,8 @@ func TestStepsOnTheControllerThatChooseNoKubeconfigAreNamed(t *testing.T) {
 			want = "the step b does not get your KUBECONFIG"
 		}
 		step := "action: run-command\nwith: {" + with + "}"
-		assertWarning(t, compileSteps(t, "masters", echo, step+"\non: controller").KubeconfigWarnings(), want, with)
+		assertWarning(t, compileSteps(t, "masters", echo, step+"\non: nodea").KubeconfigWarnings(), want, with)
+		assert.Empty(t, compileSteps(t, "masters", echo, step+"\non: controller").KubeconfigWarnings(), with)
 		assert.Empty(t, compileSteps(t, "masters", echo, step).KubeconfigWarnings(), with)
 	}
 }

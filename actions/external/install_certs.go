@@ -16,6 +16,7 @@ import (
 	"certbook/actions/node"
 	"certbook/actions/renew"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -78,9 +79,13 @@ in dir until the next request replaces them.`,
 }
 
 var (
-	_ engine.Restorer = (*InstallCerts)(nil)
-	_ engine.Reverter = (*InstallCerts)(nil)
+	_ engine.Restorer         = (*InstallCerts)(nil)
+	_ engine.Reverter         = (*InstallCerts)(nil)
+	_ contract.ControllerUser = (*InstallCerts)(nil)
 )
+
+// ControllerPaths implements contract.ControllerUser.
+func (a *InstallCerts) ControllerPaths() []*string { return []*string{&a.From} }
 
 // Check implements engine.Action. Before Apply, it finds and checks the certificates to
 // install; after Apply, it verifies the installed ones.

@@ -15,6 +15,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -67,6 +68,11 @@ that a request comes from the node that it names.`,
 }
 
 var _ engine.Applier = (*RequestCerts)(nil)
+
+var _ contract.ControllerUser = (*RequestCerts)(nil)
+
+// ControllerPaths implements contract.ControllerUser.
+func (a *RequestCerts) ControllerPaths() []*string { return []*string{&a.To} }
 
 // Check implements engine.Action.
 func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {

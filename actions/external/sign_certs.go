@@ -5,6 +5,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -17,6 +19,7 @@ import (
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -69,8 +72,9 @@ is world-writable.`,
 }
 
 var (
-	_ engine.Applier   = (*SignCerts)(nil)
-	_ engine.Validator = (*SignCerts)(nil)
+	_ engine.Applier          = (*SignCerts)(nil)
+	_ engine.Validator        = (*SignCerts)(nil)
+	_ contract.ControllerUser = (*SignCerts)(nil)
 )
 
 // Validate implements engine.Validator.
@@ -107,11 +111,12 @@ func (a *SignCerts) find(found []kube.Found) (q queue, err error) {
 		return q, err
 	}
 	for _, name := range a.Names {
-		files, err := filepath.Glob(filepath.Join(a.From, "*", name+".csr"))
+		files, err := fs.Glob(os.DirFS(a.From), "*/"+name+".csr") // The path of the directory is no pattern.
 		if err != nil {
 			return q, fmt.Errorf("from: %w", err)
 		}
 		for _, f := range files {
+			f = filepath.Join(a.From, f)
 			if err := errors.Join(controller.CheckOwner(filepath.Dir(f)), controller.CheckOwner(f)); err != nil {
 				return q, err
 			}
@@ -197,6 +202,9 @@ func (w *waiting) checkNode(req *x509.CertificateRequest, ca []*x509.Certificate
 	host := pki.InventoryHost{Name: filepath.Base(string(w.dir)), Node: pki.NodeOf(req.Subject)}
 	return nodes.CheckNode(host, true)
 }
+
+// ControllerPaths implements contract.ControllerUser.
+func (a *SignCerts) ControllerPaths() []*string { return []*string{&a.From} }
 
 // Check implements engine.Action.
 func (a *SignCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {

@@ -33,7 +33,7 @@ import (
 
 // CopyFile copies one file.
 type CopyFile struct {
-	Src      string   `yaml:"src" required:"true" examples:"[/etc/kubernetes/admin.conf]" doc:"the file to copy; on the controller, relative to the current directory"`
+	Src      string   `yaml:"src" required:"true" examples:"[/etc/kubernetes/admin.conf]" doc:"the file to copy; on the controller, relative to the directory in which the run was started"`
 	Dest     string   `yaml:"dest" subject:"true" required:"true" examples:"[/srv/backup/admin.conf, .kube/config]" doc:"the path to copy to; with users, relative to each user's home directory"`
 	From     string   `yaml:"from" default:"host" enum:"host|controller" doc:"machine that src is on"`
 	To       string   `yaml:"to" default:"host" enum:"host|controller" doc:"machine that dest is on"`
@@ -332,6 +332,19 @@ func (a *CopyFile) source(ctx context.Context, p engine.Probe) (source, error) {
 	}
 	hash, err := hashOn(ctx, p, f)
 	return source{file: f, hash: hash}, err
+}
+
+var _ contract.ControllerUser = (*CopyFile)(nil)
+
+// ControllerPaths implements contract.ControllerUser.
+func (a *CopyFile) ControllerPaths() []*string {
+	switch {
+	case a.From == "controller":
+		return []*string{&a.Src}
+	case a.To == "controller":
+		return []*string{&a.Dest}
+	}
+	return nil
 }
 
 // newState describes the new state of a destination on the host.

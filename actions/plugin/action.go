@@ -169,10 +169,10 @@ func (a *reader) call(ctx context.Context, operation string) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	text, err := a.run(ctx, operation, engine.Command{
+	text, err := a.run(ctx, operation, a.workspace.Shell.Start(engine.Command{
 		Stdin: input, Mask: a.secrets(),
 		Env: []string{"CERTBOOK_RUN=" + a.workspace.Run, "CERTBOOK_STEP=" + a.workspace.Step},
-	})
+	}))
 	if err != nil {
 		return answer{}, err
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"certbook/engine"
+	"certbook/engine/host"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -30,7 +31,7 @@ func Test(ctx context.Context, file string, set map[string]schema.Value, apply b
 		return nil
 	}
 	spec := p.spec()
-	action := p.action(engine.Workspace{Run: "test", Step: "test"})
+	action := p.action(engine.Workspace{Run: "test", Step: "test", Shell: host.CurrentShell()})
 	if err := setArguments(action, spec, set); err != nil {
 		return err
 	}

@@ -94,3 +94,16 @@ func (r *Run) IsEdited(file string) bool {
 	}
 	return err == nil && !slices.Contains(slices.Collect(maps.Values(r.Origin.Documents)), src.SHA256())
 }
+
+// HasDocument reports whether a file has the content of one of the run's documents.
+func (r *Run) HasDocument(file string) bool {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // Reading a pipe would block, or empty it.
+		return false
+	}
+	src, err := schema.ReadSource(file)
+	if err != nil {
+		return false
+	}
+	src.Data = schema.PlainText(src.Data)
+	return slices.Contains(slices.Collect(maps.Values(r.Origin.Documents)), src.SHA256())
+}

@@ -16,7 +16,7 @@ import (
 // missing, damaged, of another version, or open to other users, it is made again from the logs.
 const (
 	indexName    = ".index"
-	indexVersion = "5" // change it with the fields of a Run
+	indexVersion = "6" // change it with the fields of a Run
 )
 
 // indexed is a run in the index.

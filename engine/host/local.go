@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"certbook/engine"
 	"certbook/engine/system"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -96,6 +97,12 @@ func environment() []string {
 	return list
 }
 
+// CurrentShell returns the shell that has started this process.
+func CurrentShell() engine.Shell {
+	dir, _ := os.Getwd() // It is "" if the directory is gone.
+	return engine.Shell{Directory: dir, Kubeconfig: os.Getenv("KUBECONFIG")}
+}
+
 func realDir(dir string) (string, error) {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
@@ -134,7 +141,7 @@ type local struct {
 }
 
 func (l *local) run(ctx context.Context, p process) (int, error) {
-	name, err := l.lookPath(p.argv[0], p.env)
+	name, err := l.lookPath(p.argv[0], p.env, p.dir)
 	if err != nil {
 		fmt.Fprintf(p.stderr, "%v\n", err)
 		return 127, nil
@@ -188,7 +195,7 @@ func (l *local) run(ctx context.Context, p process) (int, error) {
 func (l *local) command(ctx context.Context, name string, p process) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, p.argv[1:]...)
 	cmd.Args[0] = p.argv[0]
-	cmd.Dir = l.dir
+	cmd.Dir = cmp.Or(p.dir, l.dir)
 	cmd.Env = append(environment(), p.env...)
 	cmd.Stdout, cmd.Stderr = p.stdout, p.stderr
 	cmd.SysProcAttr = system.OwnGroup(p.isolated)
@@ -231,8 +238,9 @@ func exitStatus(ctx context.Context, cmd *exec.Cmd, err error) (int, error) {
 	return -1, err
 }
 
-// lookPath finds a program in the PATH among its variables, or else in the machine's PATH.
-func (l *local) lookPath(name string, env []string) (string, error) {
+// lookPath finds a program in the PATH among its variables, or else in the machine's PATH. workDir is the
+// program's own working directory, or "".
+func (l *local) lookPath(name string, env []string, workDir string) (string, error) {
 	if strings.Contains(name, "/") {
 		return name, nil
 	}
@@ -250,7 +258,7 @@ func (l *local) lookPath(name string, env []string) (string, error) {
 			continue // An empty entry would run programs from the current directory.
 		}
 		if !filepath.IsAbs(dir) {
-			dir = cmp.Or(l.dir, ".") + "/" + dir
+			dir = cmp.Or(workDir, l.dir, ".") + "/" + dir
 		}
 		file := dir + "/" + name // filepath.Join could leave a bare name, which os/exec would search for again.
 		if isExecutable(file) {
@@ -262,7 +270,7 @@ func (l *local) lookPath(name string, env []string) (string, error) {
 
 // hasOwnDate reports whether the root directory has a program date, which then says what time it is there.
 func (l *local) hasOwnDate() bool {
-	file, _ := l.lookPath("date", nil)
+	file, _ := l.lookPath("date", nil, "")
 	return l.dir != "" && strings.HasPrefix(file, l.dir+"/")
 }
 

@@ -20,6 +20,8 @@ type input struct {
 	isSecret bool  // the input or the program's output may have a private key, see sealed.go
 
 	isOfPlaybook bool // A playbook names the program, so it may look at other processes, or leave one in the background.
+
+	dir string // See [engine.Command].Dir.
 }
 
 // contentOf returns the content of a file as input. Any file may be a key, in any format.
@@ -29,7 +31,7 @@ func contentOf(data []byte) input {
 
 // commandInput returns the input of a command. sudo may log it, unless it seems to have a secret.
 func (h *Host) commandInput(c engine.Command) input {
-	in := input{Reader: bytes.NewReader(c.Stdin), size: int64(len(c.Stdin)), isOfPlaybook: c.Confined}
+	in := input{Reader: bytes.NewReader(c.Stdin), size: int64(len(c.Stdin)), isOfPlaybook: c.Confined, dir: c.Dir}
 	if in.size > 0 && h.mayLogStreams() {
 		_, secrets := schema.Scrub("", string(c.Stdin))
 		in.isSecret = secrets > 0 || len(c.Mask) > 0
@@ -154,7 +156,7 @@ func (h *Host) inSession(ctx context.Context, argv, env []string, stdin input, s
 		p.feed = func(w io.Writer, _ <-chan struct{}) error { _, err := io.Copy(w, stdin.Reader); return err }
 	}
 	if h.direct {
-		p.argv, p.env = argv, env
+		p.argv, p.env, p.dir = argv, env, stdin.dir
 		if h.actAs == "" {
 			p.mark = rand.Text()
 			p.endsWithCertbook = stdin.isOfPlaybook

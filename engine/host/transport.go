@@ -28,6 +28,7 @@ type transport interface {
 type process struct {
 	argv          []string
 	env           []string // NAME=value; unused by transports with the wrapper
+	dir           string   // the working directory, or ""; likewise
 	mark          string   // of a command without the wrapper, see ending.go
 	feed          feed     // writes standard input; nil if there is none
 	keepStdinOpen bool     // until the program exits

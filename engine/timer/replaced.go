@@ -34,7 +34,8 @@ func (t *Timer) KeepEnv() (names []string) {
 		hasNewValue := slices.ContainsFunc(given, func(variable string) bool {
 			return strings.HasPrefix(strings.ToUpper(variable), strings.ToUpper(name)+"=")
 		})
-		if !slices.Contains(passed, name) || hasNewValue {
+		isOfCertbook := slices.Contains(passed, name) || name == "KUBECONFIG"
+		if !isOfCertbook || hasNewValue {
 			continue
 		}
 		escaped := strings.TrimSuffix(strings.TrimPrefix(quoted, `"`), `"`)

@@ -76,6 +76,13 @@ type RestoreChecker[Probe, Attempt any] interface {
 	CheckRestore(ctx context.Context, p Probe, earlier Attempt) error
 }
 
+// ControllerUser is an action whose arguments may name files or directories of the controller.
+type ControllerUser interface {
+	// ControllerPaths returns those arguments. If the run belongs to another directory than the current one, as a
+	// resumed run may, the engine makes them absolute after Validate.
+	ControllerPaths() []*string
+}
+
 // Describer is an action with facts that depend on its arguments, or on what it has done. Those that never vary belong
 // in engine.Spec.
 type Describer interface {

@@ -28,6 +28,7 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
 		Operation: j.earlier.firstAttempt,
 		Started:   cmp.Or(j.earlier.started, now),
 		Plan:      m.dryRun,
+		Shell:     j.cluster.opt.shellOfSteps(),
 	}
 	if !history.IsID(run.ID) {
 		return nil, fmt.Errorf("%w: %q is not an ID from history.NewID", ErrInvalid, id)

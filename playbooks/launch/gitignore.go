@@ -21,7 +21,7 @@ func (j *Job) hideKeysFromGit(plan *engine.Plan, isNew bool) {
 	}
 	dir := j.keyDirectory()
 	for _, host := range plan.Hosts {
-		if requests, _ := host.Vars["exchange"].(string); requests != "" && controller.Abs(requests) == controller.Abs(string(dir)) {
+		if requests, _ := host.Vars["exchange"].(string); requests != "" && controller.Abs(plan.Run.Shell.Path(requests)) == controller.Abs(string(dir)) {
 			return // It is the directory of the CSRs.
 		}
 	}

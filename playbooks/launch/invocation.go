@@ -49,6 +49,7 @@ func (o *Options) absoluteInvocation(playbook string) (*engine.Invocation, error
 	}
 
 	in := o.typedInvocation(playbook)
+	in.Shell = o.shell()
 	if strings.ContainsAny(playbook, "/.") {
 		in.Playbook = absolute(playbook)
 	}
@@ -99,15 +100,17 @@ func mapped[From, To any](items []From, change func(From) To) (changed []To) {
 }
 
 // useHostsOf sets the flags that select hosts to those of an earlier run, except where they
-// were given now.
+// were given now. It also takes over the shell of that run.
 func (o *Options) useHostsOf(run *history.Run) error {
 	in := run.Origin.Invocation
+	o.useShellOf(run)
 	given := o.Inventory != ""
 	if !given {
-		o.Inventory, o.MoreInventories = in.Inventory, in.MoreInventories
+		o.Inventory = o.inDirectory(run, in.Inventory)
+		o.MoreInventories = mapped(in.MoreInventories, func(file string) string { return o.inDirectory(run, file) })
 	}
 	o.Masters, o.Workers, o.Etcd, o.AnsibleConfig = in.Masters, in.Workers, in.Etcd, cmp.Or(o.AnsibleConfig, in.AnsibleConfig)
-	o.Root, o.Name, o.SiteOverlays = cmp.Or(in.Root, "/"), cmp.Or(in.Cluster, o.Name), o.moveFrom(in).FindAll(in.SiteOverlays)
+	o.Root, o.Name, o.SiteOverlays = cmp.Or(in.Root, "/"), cmp.Or(in.Cluster, o.Name), o.findAll(run, in.SiteOverlays)
 	if slices.Contains(o.Inventories(), foreign.Stdin) && !given {
 		return display.Errorf("run %s read its inventory from standard input; pipe it in again, with -i -", run.ID)
 	}
@@ -123,10 +126,9 @@ func (o *Options) useHostsOf(run *history.Run) error {
 // if they were given now. The other files are found relative to the inventory.
 func (o *Options) Repeat(run *history.Run) error {
 	in := run.Origin.Invocation
-	move := o.moveFrom(in)
-	o.Overlays, o.Vars, o.Set, o.Limit = move.FindAll(in.Overlays), move.FindAll(in.Vars), in.Set, in.Limit
-	o.Exchange = cmp.Or(o.Exchange, in.Exchange)
-	return o.useHostsOf(run)
+	err := o.useHostsOf(run)
+	o.Overlays, o.Vars, o.Set, o.Limit = o.findAll(run, in.Overlays), o.findAll(run, in.Vars), in.Set, in.Limit
+	return err
 }
 
 // moveFrom finds the files of an earlier run from the inventory of the options.
@@ -135,7 +137,16 @@ func (o *Options) moveFrom(earlier *engine.Invocation) procedure.Move {
 	return procedure.Move{From: earlier.Inventory, To: present.Inventory}
 }
 
-// playbookOf returns the playbook of an earlier run, as it is found from the inventory of the options.
+// find returns a document of an earlier run, as it is found from the inventory or the directory of the options.
+func (o *Options) find(run *history.Run, file string) string {
+	return o.inDirectory(run, o.moveFrom(run.Origin.Invocation).Find(file))
+}
+
+func (o *Options) findAll(run *history.Run, files []string) []string {
+	return mapped(files, func(file string) string { return o.find(run, file) })
+}
+
+// playbookOf returns the playbook of an earlier run.
 func (o *Options) playbookOf(run *history.Run) string {
-	return o.moveFrom(run.Origin.Invocation).Find(run.Origin.Invocation.Playbook)
+	return o.find(run, run.Origin.Invocation.Playbook)
 }

@@ -68,6 +68,8 @@ type Options struct {
 
 	repeatsRun bool // The documents are those of an earlier run, which a refused timer may have started.
 
+	earlierShell *engine.Shell // It is that of the run that is repeated or undone, and nil for a new one.
+
 	leftOutOverlays []string // The run goes without these overlays of the inventory.
 
 	precedesRenewal bool // The timer of a renewal starts the run, and publishes one result for both.

@@ -35,9 +35,10 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 		return nil, err
 	}
 	fmt.Fprintf(c.opt.Notices, "resuming run %s of %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook))
+	job.cluster.noticeOfDirectory(run)
 
 	job.origin = engine.Origin{
-		Invocation: withMovedInventory(run, job.origin.Invocation),
+		Invocation: resumedInvocation(run, job.origin.Invocation),
 		Resumes:    run.ID,
 		Displaces:  run.Origin.Displaces,
 	}
@@ -95,6 +96,18 @@ func (c *Cluster) lastStopped(ctx context.Context) string {
 		return stopped.Last().ID
 	}
 	return ""
+}
+
+// resumedInvocation returns what the log of a resumed run records. If the directory of the earlier run has a
+// substitute, the next attempt must find the documents there.
+func resumedInvocation(run *history.Run, present *engine.Invocation) *engine.Invocation {
+	in := *withMovedInventory(run, present)
+	in.Shell = present.Shell
+	if then := directoryOf(run); then != "" && then != present.Directory {
+		in.Playbook, in.Overlays, in.SiteOverlays, in.Vars = present.Playbook, present.Overlays, present.SiteOverlays, present.Vars
+		in.Exchange = present.Exchange
+	}
+	return &in
 }
 
 // withMovedInventory returns the flags of an earlier run. If its inventory no longer exists, or may lead to another

@@ -37,8 +37,8 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	if err := o.useHostsOf(last); err != nil {
 		return nil, err
 	}
-	o.Exchange = cmp.Or(o.Exchange, last.Origin.Invocation.Exchange) // The fetched secrets that it removes are kept there.
 	c = c.with(o)
+	c.noticeOfDirectory(last)
 	if o.Limit, err = c.limitTo(ctx, past.Hosts); err != nil {
 		return nil, err
 	}

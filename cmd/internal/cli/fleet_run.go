@@ -377,7 +377,7 @@ func warnOfQuestions(std streams) func(cluster string, job *launch.Job, plan *en
 }
 
 // checkFleetTimer is checkTimer for a fleet.
-func checkFleetTimer(cmd *cobra.Command, std streams, docs documents, opt options, args []string, windows *timerWindows) error {
+func checkFleetTimer(cmd *cobra.Command, std streams, docs documents, opt options, args []string, compiled func(*engine.Plan)) error {
 	for _, name := range []string{"inventory", "limit", "root", "masters", "workers", "etcd", "ansible-config", "cluster", "copy-checkpoint"} {
 		if cmd.Flags().Changed(name) {
 			return usageError{display.Errorf("--%s is for one cluster, but %s is a fleet; leave it out", name, args[0])}
@@ -394,7 +394,7 @@ func checkFleetTimer(cmd *cobra.Command, std streams, docs documents, opt option
 	j.Options.Fleet = j.Fleet.Name // Otherwise the advice would be a command for one cluster, which bypasses the waves.
 	j.ChecksQuestions = true
 	j.Compiled = func(cluster string, job *launch.Job, plan *engine.Plan) {
-		windows.add(plan)
+		compiled(plan)
 		warnings, notes := job.Differences()
 		printDifferences(std, aboutCluster(cluster, warnings), aboutCluster(cluster, notes))
 	}

@@ -14,6 +14,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/engine/host"
 	"certbook/engine/system"
 	"certbook/engine/timer"
 	"certbook/internal/command"
@@ -54,7 +55,7 @@ Times that can miss the window, or the days of renew_before, are refused.
 The units are readable by all users, so flags with secrets are refused: put them
 into the inventory's secrets. YAML files that other users can write to are
 refused, too. The timer keeps the current HTTPS_PROXY, HTTP_PROXY, NO_PROXY,
-SSL_CERT_FILE and SSL_CERT_DIR.
+SSL_CERT_FILE and SSL_CERT_DIR, and KUBECONFIG if a step would get it.
 
 systemd then tests the prerequisites of a future renewal, without changing
 anything. The exit code is 3 if something is missing.`,
@@ -71,13 +72,23 @@ anything. The exit code is 3 if something is missing.`,
 			var err error
 			var fleet string
 			var windows timerWindows
+			needsKubeconfig := false
+			compiled := func(plan *engine.Plan) {
+				windows.add(plan)
+				needsKubeconfig = needsKubeconfig || plan.PassesKubeconfig()
+			}
 			if len(args) > 0 && isFleet(args[0]) {
-				fleet, args, err = args[0], args[1:], checkFleetTimer(cmd, std, docs, opt, args, &windows)
+				fleet, args, err = args[0], args[1:], checkFleetTimer(cmd, std, docs, opt, args, compiled)
 			} else {
-				err = checkTimer(cmd.Context(), std, docs, opt, playbookName(args), &windows)
+				err = checkTimer(cmd.Context(), std, docs, opt, playbookName(args), compiled)
 			}
 			if err != nil {
 				return err
+			}
+			if needsKubeconfig {
+				if err := passKubeconfig(&unit); err != nil {
+					return usageError{err}
+				}
 			}
 			if unit.Command, err = timerCommand(cmd.Flags(), fleet, playbookName(args), "print", "name", "calendar", "delay"); err != nil {
 				return usageError{err}
@@ -147,8 +158,8 @@ func timerNameFlag(f *pflag.FlagSet, unit *timer.Timer) {
 }
 
 // checkTimer returns an error for what would fail at night, such as documents that do not
-// compile, and for documents that other users could change. It adds their maintenance windows to windows.
-func checkTimer(ctx context.Context, std streams, docs documents, opt options, playbook string, windows *timerWindows) error {
+// compile, and for documents that other users could change. It passes their plan to compiled.
+func checkTimer(ctx context.Context, std streams, docs documents, opt options, playbook string, compiled func(*engine.Plan)) error {
 	switch {
 	case opt.conn.askSudo:
 		return usageError{errors.New("--ask-sudo-pass: a timer cannot ask; use --sudo-password-file, or sudo_password in the inventory's secrets")}
@@ -172,7 +183,7 @@ func checkTimer(ctx context.Context, std streams, docs documents, opt options, p
 	if err := loaded.CheckUnattended(plan); err != nil {
 		return err
 	}
-	windows.add(plan)
+	compiled(plan)
 	warnings, notes := loaded.Differences()
 	printDifferences(std, warnings, notes)
 	var errs []error
@@ -185,6 +196,22 @@ func checkTimer(ctx context.Context, std streams, docs documents, opt options, p
 	if err := errors.Join(errs...); err != nil {
 		return usageError{err}
 	}
+	return nil
+}
+
+// passKubeconfig gives a timer the KUBECONFIG of this shell, so that its steps reach the same cluster as in a run by hand.
+// A kubeconfig can name a program for kubectl to run, so no other user may be able to change it.
+func passKubeconfig(unit *timer.Timer) error {
+	files := host.CurrentShell().AbsoluteKubeconfig()
+	if files == "" {
+		return nil
+	}
+	for _, file := range filepath.SplitList(files) {
+		if err := trusted(file, "/etc/certbook"); err != nil && file != "" { // kubectl ignores an empty entry.
+			return fmt.Errorf("KUBECONFIG: %w", err)
+		}
+	}
+	unit.Env = append(unit.Env, "KUBECONFIG="+files)
 	return nil
 }
 

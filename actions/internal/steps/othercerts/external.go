@@ -16,6 +16,7 @@ import (
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -250,8 +251,9 @@ this step has not.`,
 }
 
 var (
-	_ engine.Applier   = (*requestOthers)(nil)
-	_ engine.Validator = (*requestOthers)(nil)
+	_ engine.Applier          = (*requestOthers)(nil)
+	_ engine.Validator        = (*requestOthers)(nil)
+	_ contract.ControllerUser = (*requestOthers)(nil)
 )
 
 func (a *requestOthers) read(ctx context.Context, p engine.Probe) (exchange, error) {
@@ -296,6 +298,9 @@ func (a *requestOthers) findUrgency(ctx context.Context, p engine.Probe) (urgenc
 	canBeRenewed := func(c *Certificate) bool { return c.Problem == nil }
 	return urgency{LastDays: slices.ContainsFunc(certs, canBeRenewed)}, err
 }
+
+// ControllerPaths implements contract.ControllerUser.
+func (a *requestOthers) ControllerPaths() []*string { return []*string{&a.Exchange} }
 
 // Check implements engine.Action.
 func (a *requestOthers) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {

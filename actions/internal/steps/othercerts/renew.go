@@ -15,6 +15,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/internal/contract"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -90,12 +91,13 @@ allows it.`,
 }
 
 var (
-	_ engine.Follower     = (*renewOthers)(nil)
-	_ engine.Restarter    = (*renewOthers)(nil)
-	_ engine.Restorer     = (*renewOthers)(nil)
-	_ engine.Reverter     = (*renewOthers)(nil)
-	_ engine.Validator    = (*renewOthers)(nil)
-	_ startinputs.Checker = (*renewOthers)(nil)
+	_ engine.Follower         = (*renewOthers)(nil)
+	_ engine.Restarter        = (*renewOthers)(nil)
+	_ engine.Restorer         = (*renewOthers)(nil)
+	_ engine.Reverter         = (*renewOthers)(nil)
+	_ engine.Validator        = (*renewOthers)(nil)
+	_ startinputs.Checker     = (*renewOthers)(nil)
+	_ contract.ControllerUser = (*renewOthers)(nil)
 )
 
 // work is what a renewal has to do on a host.
@@ -220,6 +222,9 @@ func warningsOf(changes []engine.Change) (warnings []string) {
 
 // MayRestart implements engine.Restarter.
 func (a *renewOthers) MayRestart() []string { return a.restartedServices() }
+
+// ControllerPaths implements contract.ControllerUser.
+func (a *renewOthers) ControllerPaths() []*string { return []*string{&a.Exchange} }
 
 // Check implements engine.Action.
 func (a *renewOthers) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {

@@ -1,0 +1,74 @@
+package engine
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Shell is what a run takes from the shell in which it was started. It decides which files and which cluster the steps
+// on the controller mean, so a resume and a rollback take it from the log.
+type Shell struct {
+	Directory  string `json:"directory,omitempty"`  // Relative paths on the controller begin here; "" is the current directory.
+	Kubeconfig string `json:"kubeconfig,omitempty"` // It is the value of KUBECONFIG, or "" if that is not set.
+}
+
+// Path returns the path by which this process finds a file that the shell calls name.
+func (s Shell) Path(name string) string {
+	if name == "" || s.Directory == "" || filepath.IsAbs(name) {
+		return name
+	}
+	const separator = string(filepath.Separator)
+	return strings.TrimSuffix(s.Directory, separator) + separator + name // filepath.Join would misread ".." after a symbolic link.
+}
+
+// AbsoluteKubeconfig returns the value of KUBECONFIG with paths that also hold for a program that changes its directory.
+func (s Shell) AbsoluteKubeconfig() string {
+	var files []string
+	for _, name := range filepath.SplitList(s.Kubeconfig) {
+		files = append(files, s.Path(name))
+	}
+	return strings.Join(files, string(filepath.ListSeparator))
+}
+
+// Start returns a command of the controller as this shell would start it. The command's own variables win.
+func (s Shell) Start(c Command) Command {
+	c.Dir = s.Directory
+	if s.Kubeconfig != "" {
+		c.Env = slices.Concat([]string{"KUBECONFIG=" + s.AbsoluteKubeconfig()}, c.Env)
+	}
+	return c
+}
+
+// resolvePaths makes the arguments of an action name the files that they name in this shell.
+func (s Shell) resolvePaths(action Action) {
+	if user, ok := action.(controllerUser); ok {
+		for _, argument := range user.ControllerPaths() {
+			*argument = s.Path(*argument)
+		}
+	}
+}
+
+// inShell returns a command as the step starts it. An undo has the shell of the run that it undoes.
+func (s *stepRun) inShell(c Command) Command {
+	shell, machine := s.source().plan.Run.Shell, s.machine().name
+	switch {
+	case !c.Confined: // It is one of Certbook's own commands.
+	case s.plan.isController(machine):
+		c = shell.Start(c)
+	case s.plan.Hosts[machine].isLocal: // A host gets no KUBECONFIG, however it is reached.
+		c.Dir = shell.Directory
+	}
+	return c
+}
+
+// PassesKubeconfig reports whether a step would get the KUBECONFIG of the shell: a plugin, or a command on the controller.
+func (p *Plan) PassesKubeconfig() bool {
+	for step := range p.allSteps {
+		hasCommand := step.args["argv"].Node != nil
+		if step.Off == "" && (step.spec.Program != "" || hasCommand && p.isController(step.On)) {
+			return true
+		}
+	}
+	return false
+}
