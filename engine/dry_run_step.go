@@ -9,7 +9,6 @@ import (
 
 	"certbook/engine/internal/forecast"
 	"certbook/engine/language"
-	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -42,7 +41,7 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 		s.end(StatusOK, Event{Kind: StepOK}, s.withDueWork(ctx, res))
 		return
 	case len(res.Changes) > 0:
-		refused := cmp.Or(s.rehearseFiles(checking, action, res.Changes), s.rehearse(checking, action, probe))
+		refused := cmp.Or(s.refusalOfEscape(checking), s.rehearseFiles(checking, action, res.Changes), s.rehearse(checking, action, probe))
 		if refused != nil {
 			s.fail(ctx, refused, res)
 			return
@@ -213,30 +212,4 @@ func isKnownOfPlace(result *stepResult, e *language.Expression) bool {
 	change, _ := result.outputs.(placeChange)
 	mayDiffer := []string{"hosts", "certificates", "files", "restarts", "backup", "failed"}
 	return change.Active && !slices.ContainsFunc(mayDiffer, func(output string) bool { return e.Members[output] })
-}
-
-// confiner is implemented by a Machine that may be simulated in a directory of the controller, as in the sandbox.
-type confiner interface {
-	// Unconfined returns why commands of users act on this machine, or "" if they act on the host.
-	Unconfined(ctx context.Context) string
-}
-
-// unconfinedWarnings warns in a plan that a user's command would act on the real controller, although its host
-// is only simulated.
-func (s *stepRun) unconfinedWarnings(st Status) []string {
-	if !st.isOpen() {
-		return nil
-	}
-	hasCommand := slices.ContainsFunc(schema.Fields(s.step.spec.Arguments()), func(f schema.Field) bool {
-		return f.Command && s.step.args[f.Name].Node != nil
-	})
-	host, ok := s.machine().conn.(confiner)
-	if !hasCommand || !ok {
-		return nil
-	}
-	reason := host.Unconfined(context.Background())
-	if reason == "" {
-		return nil
-	}
-	return []string{display.Message("the command of step %s acts on this machine, not on the simulated host: %s", s.step.ID, reason)}
 }

@@ -193,7 +193,7 @@ type Command struct {
 	Flush []string
 
 	// Confined is set for a command from a document, whose paths are those of the host. A master of the sandbox
-	// runs it inside its root directory, where the kernel allows that.
+	// runs it inside its root directory. Where the kernel forbids that, it only runs queries and emulated programs.
 	Confined bool
 }
 

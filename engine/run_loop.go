@@ -42,7 +42,11 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 		return false, res, fmt.Errorf("%s cannot make changes, but returned some: %s", s.step.Action, describe(res.Changes))
 	}
 
-	// 2. No process is stopped that would not start again, and nothing is changed that the log does not have.
+	// 2. No command leaves the sandbox, no process is stopped that would not start again, and nothing is changed that
+	// the log does not have.
+	if err := s.refusalOfEscape(ctx); err != nil {
+		return false, res, err
+	}
 	if err := s.prepareRestart(ctx, action, res.Changes); err != nil {
 		return false, res, err
 	}

@@ -95,6 +95,8 @@ func (s *stepRun) run(ctx context.Context) {
 		s.endOnExpression(ctx, err)
 	case s.machine().dialErr != nil:
 		s.fail(ctx, fmt.Errorf("cannot reach it: %w", s.machine().dialErr), Result{})
+	case s.whySkipsCommand(ctx) != "":
+		s.skipCommand(ctx)
 	case s.plan.Run.Plan:
 		s.preview(ctx, action)
 	default:
@@ -250,7 +252,7 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 		}
 		s.h.isHeldBack = true
 	}
-	res.Warnings = withNew(nil, slices.Concat(res.Warnings, s.warnings, s.unconfinedWarnings(status)))
+	res.Warnings = withNew(nil, slices.Concat(res.Warnings, s.warnings, s.escapeWarnings(status)))
 	s.h.addFindings(s.step, status, e.Tolerated, res.Findings)
 	if !res.Due.IsZero() {
 		s.h.due = res.Due

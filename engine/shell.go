@@ -51,9 +51,11 @@ func (s Shell) resolvePaths(action Action) {
 
 // inShell returns a command as the step starts it. An undo has the shell of the run that it undoes.
 func (s *stepRun) inShell(c Command) Command {
+	if !c.Confined { // It is one of Certbook's own commands.
+		return c
+	}
 	shell, machine := s.source().plan.Run.Shell, s.machine().name
 	switch {
-	case !c.Confined: // It is one of Certbook's own commands.
 	case s.plan.isController(machine):
 		c = shell.Start(c)
 	case s.plan.Hosts[machine].isLocal: // A host gets no KUBECONFIG, however it is reached.

@@ -79,7 +79,8 @@ LOGNAME and TZ, and one over SSH gets nothing. With on: controller, it also gets
 KUBECONFIG. Its locale is C. Set other variables, such as HTTPS_PROXY, with env.
 
 In the sandbox, the command is confined to the files of its simulated node. Where
-the kernel does not allow that, plans and runs say that it acts on this machine.
+the kernel forbids that, it only runs if it is emulated or has read_only. With
+harmless it is skipped, and otherwise it is refused.
 
 The output may contain secrets, so it is neither logged nor reported unless
 log_output is set; expressions can use it. Secret variables are only allowed in

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"certbook/engine"
+	"certbook/engine/system"
 )
 
 func TestConfinedCommand(t *testing.T) {
@@ -37,4 +38,27 @@ func TestConfinedCommand(t *testing.T) {
 
 func TestHostWithoutRootNeedsNoConfinement(t *testing.T) {
 	require.Empty(t, new(Host).Unconfined(t.Context()))
+}
+
+func TestSandboxThatCannotConfineOnlyRunsItsOwnPrograms(t *testing.T) {
+	root := t.TempDir()
+	for file, text := range map[string]string{
+		confineProgram:           "#!/bin/sh\nexit 1\n",
+		"/usr/bin/true":          system.EmulatedHead,
+		"/usr/bin/kubectl":       system.EmulatedHead,
+		"/usr/local/bin/kubectl": "#!/bin/sh\n", // A step has written this one.
+	} {
+		require.NoError(t, os.MkdirAll(filepath.Dir(root+file), 0o700))
+		require.NoError(t, os.WriteFile(root+file, []byte(text), 0o700))
+	}
+	h, err := Local(t.Context(), LocalOptions{Root: root})
+	require.NoError(t, err)
+	defer h.Close()
+
+	_, err = h.Exec(t.Context(), engine.Command{Argv: []string{"true"}, Confined: true})
+	require.NoError(t, err)
+	for _, program := range []string{"/usr/bin/true", "kubectl", "echo"} {
+		_, err := h.Exec(t.Context(), engine.Command{Argv: []string{program}, Confined: true})
+		require.ErrorContains(t, err, program+" would change this machine")
+	}
 }

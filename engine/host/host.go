@@ -184,7 +184,7 @@ func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.O
 	if err := checkCommand(c); err != nil {
 		return engine.Output{Code: -1}, err
 	}
-	argv, err := h.argvOf(ctx, c)
+	argv, err := h.argvOf(ctx, c, how)
 	if err != nil {
 		return engine.Output{Code: -1}, fmt.Errorf("%s: %w", c, err)
 	}

@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 )
 
+// EmulatedHead begins each program that the sandbox emulates.
+const EmulatedHead = "#!/bin/sh\n# Emulated for certbook demo.\n"
+
 // IsSandbox reports whether a root directory is a simulated host of 'certbook demo', with services of its own.
 func IsSandbox(root string) bool {
 	if root == "" {

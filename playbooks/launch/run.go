@@ -67,7 +67,6 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 		return nil, err
 	}
 	j.warnOfRealServices(plan)
-	j.warnOfUnconfinedCommands(ctx, plan, m)
 	j.cluster.runsAtStart.Store(new(j.cluster.allRuns()))
 	defer j.cluster.runsAtStart.Store(nil)
 	j.warnOfLacking(ctx, m, ctl)

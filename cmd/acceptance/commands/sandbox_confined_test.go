@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"testing"
 
 	"certbook/actions/node/nodetest"
@@ -53,23 +51,4 @@ plays:
 	require.Equal(t, "reload haproxy\n", nodetest.Text(t, master+"/run/demo/systemctl.log"))
 	require.FileExists(t, master+outside+"/new")
 	require.NoFileExists(t, outside+"/new")
-
-	// This stands in for a kernel that refuses.
-	nodetest.Put(t, master+"/.sandbox/confine", "#!/bin/sh\necho no namespaces >&2\nexit 1\n", 0o755)
-	_, stdout, _ = clitest.Certbook(t, append([]string{"plan"}, flags...)...)
-	require.Contains(t, stdout, "/usr/bin/own is no executable file", "the command would look for it on this machine")
-	nodetest.Put(t, book, strings.Replace(nodetest.Text(t, book), "argv: /usr/bin/own", "argv: [sh, /usr/bin/own]", 1), 0o600)
-	_, stdout, _ = clitest.Certbook(t, append([]string{"plan"}, flags...)...)
-	require.Contains(t, stdout, "the command of step wait acts on this machine, not on the simulated host: no namespaces")
-
-	nodetest.Put(t, book, fmt.Sprintf(`{version: 1, name: paths, plays: [{name: p, hosts: m1, steps: [
-  {id: local, action: run-command, on: controller, with: {argv: ["true"], harmless: true}},
-  {id: mark, action: run-command, with: {argv: [touch, %[1]s/new], undo: [rm, %[1]s/new]}}]}]}`, outside), 0o600)
-	const warning = `(?s)act on this machine, not on the simulated hosts: mark; .*no namespaces.* changing `
-	_, stdout, stderr = clitest.Certbook(t, append([]string{"run", "--yes"}, flags...)...)
-	require.Regexp(t, warning, stderr)
-	require.FileExists(t, outside+"/new")
-	run := regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(stdout)
-	_, _, stderr = clitest.Certbook(t, "rollback", run, "--yes", flags[1], flags[2])
-	require.Regexp(t, warning, stderr)
 }

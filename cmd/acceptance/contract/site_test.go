@@ -22,6 +22,7 @@ import (
 
 	"certbook/cmd/certbook/sandbox"
 	"certbook/cmd/internal/clitest"
+	"certbook/engine/host"
 	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
@@ -50,6 +51,7 @@ func newSite(t *testing.T, running bool) site {
 	}
 	s := site{T: t, dir: dir, running: running}
 	require.NoError(t, os.Mkdir(s.at("controller"), 0o700))
+	s.allowCommands()
 	plain, encrypted := httptest.NewServer(s), httptest.NewTLSServer(s)
 	t.Cleanup(plain.Close)
 	t.Cleanup(encrypted.Close)
@@ -57,6 +59,18 @@ func newSite(t *testing.T, running bool) site {
 	s.addresses = strings.NewReplacer("M1/", s.at("m1")+"/",
 		"HTTP_SERVER", plain.Listener.Addr().String(), "TLS_SERVER", encrypted.Listener.Addr().String(), "CLOSED_PORT", hosttest.Refusing(t))
 	return s
+}
+
+// allowCommands lets m1 run the commands of the cases even where the kernel forbids mounts. They only name files in
+// the sandbox, by their paths on this machine.
+func (s site) allowCommands() {
+	s.Helper()
+	master, err := host.Local(s.Context(), host.LocalOptions{Root: s.at("m1")})
+	require.NoError(s, err)
+	defer master.Close()
+	if master.Unconfined(s.Context()) != "" {
+		s.write("m1/.sandbox/confine", "#!/bin/sh\nexec \"$@\"\n")
+	}
 }
 
 func (s site) at(name string) string { return filepath.Join(s.dir, name) }

@@ -104,7 +104,7 @@ func TestTimerReportsTheRenewalOfEtcdAlone(t *testing.T) {
 func TestTimerRenewsTheMastersAndFailsIfEtcdFails(t *testing.T) {
 	t.Parallel()
 	s := newSplitSandbox(t, 20*nodetest.Day)
-	const failsOnMember = `insert: [{at: before_host, steps: [{id: ours, action: run-command, when: 'host.name == "m2"', with: {argv: ['false'], harmless: true}}]}]`
+	const failsOnMember = `insert: [{at: before_host, steps: [{id: ours, action: run-command, on: controller, when: 'host.name == "m2"', with: {argv: ['false'], harmless: true}}]}]`
 	n := s.timer(1, failsOnMember)
 	require.Contains(t, n.output, "external-etcd has failed: m2: etcd.ours")
 	require.True(t, s.masterLasts())
@@ -197,7 +197,7 @@ func TestNoGateHoldsEtcdWhileTheAPIIsDown(t *testing.T) {
 func TestApprovalMustApplyToTheMembers(t *testing.T) {
 	t.Parallel()
 	approval := func(when string) string {
-		return "insert: [{at: before_host, steps: [{id: ask, action: run-command, with: {argv: [echo, ok], harmless: true}}, " +
+		return "insert: [{at: before_host, steps: [{id: ask, action: run-command, on: controller, with: {argv: [echo, ok], harmless: true}}, " +
 			"{id: approved, action: assert, when: '" + when + `', with: {that: '${steps.ask.stdout contains "ok"}', attention: true, message: no}}]}]`
 	}
 	s := newDueEtcd(t)
@@ -212,7 +212,7 @@ func TestTimerDoesNotRenewEtcdWithoutAGate(t *testing.T) {
 	t.Parallel()
 	s := newDueEtcd(t)
 	before := s.KubernetesFiles()
-	needsAnswer := s.timer(3, "insert: [{before: backup_kubernetes, steps: [{id: ask, action: run-command, with: {argv: [echo], harmless: true}}, "+
+	needsAnswer := s.timer(3, "insert: [{before: backup_kubernetes, steps: [{id: ask, action: run-command, on: controller, with: {argv: [echo], harmless: true}}, "+
 		"{id: approved, action: assert, with: {that: '${steps.ask.stdout == \"yes\"}', attention: true, message: no}}]}]")
 	require.Contains(t, needsAnswer.output, "only a renewal can ask the step approved")
 

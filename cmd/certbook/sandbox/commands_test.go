@@ -48,6 +48,7 @@ var answers = []answer{
 	{"kubeadm version -o yaml", `clientVersion:\n.*\n  gitVersion: v1.34.4\n.*`, 0},
 	{"kubeadm certs renew apiserver --config /monthly.yaml", `certificate for serving the Kubernetes API renewed\n`, 0},
 	{"kubeadm certs renew etcd-peer --cert-dir /srv", `.*\nMISSING! certificate for etcd nodes to communicate with each other\n`, 0},
+	{"mkdir -p copy/etc && cp -r etc/kubernetes copy/etc && kubeadm certs renew apiserver --rootfs /copy", `.* API renewed\n`, 0},
 	{"kubeadm certs check-expiration", `.*\napiserver +[^\n]* 29d +ca +no\n.*\netcd-peer +[^\n]* 8d +etcd-ca +no\n.*`, 0},
 	{"kubeadm kubeconfig user --client-name jane --config /monthly.yaml --org dev --org ops | sed -n 's/.*client-certificate-data: //p' | " +
 		"openssl base64 -d -A | openssl x509 -noout -subject -nameopt RFC2253", `subject=CN=jane,O=(dev\+O=ops|ops\+O=dev)\n`, 0},

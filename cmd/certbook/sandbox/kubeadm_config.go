@@ -34,7 +34,9 @@ func defaultConfiguration(root string) configuration {
 
 // readConfiguration returns the settings of --rootfs, and of --config or else --cert-dir.
 func readConfiguration(c call) (configuration, error) {
-	config := defaultConfiguration(cmp.Or(c.flag("rootfs"), c.root))
+	// Certbook names the directory with the root in front, and a user's command without.
+	rootfs := filepath.Join("/", strings.TrimPrefix(c.flag("rootfs"), c.root))
+	config := defaultConfiguration(filepath.Join(c.root, rootfs))
 	if c.flag("config") == "" {
 		config.PKI = cmp.Or(c.flag("cert-dir"), config.PKI)
 		return config, nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"certbook/engine/script"
+	"certbook/engine/system"
 	"certbook/schema/display"
 )
 
@@ -48,7 +49,7 @@ func (m *master) writeFiles(cas authorities, program string) error {
 		return err
 	}
 	for command := range commands {
-		text := fmt.Sprintf("#!/bin/sh\n# Emulated for certbook demo.\n%sexec \"${%s-}\"%s demo-emulate %s \"$@\"\n",
+		text := system.EmulatedHead + fmt.Sprintf("%sexec \"${%s-}\"%s demo-emulate %s \"$@\"\n",
 			shortcuts[command], machineEnv, script.Quote(program), command)
 		if err := write(m.root, "usr/bin/"+command, []byte(text), 0o755); err != nil {
 			return err

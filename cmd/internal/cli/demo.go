@@ -164,7 +164,7 @@ Ctrl-C stops them.
 	return err
 }
 
-// warnIfUnconfined says so if the commands of users' steps would not stay in the sandbox.
+// warnIfUnconfined says so if the sandbox cannot run all commands of users' steps.
 func warnIfUnconfined(ctx context.Context, std streams, box *sandbox.Sandbox) {
 	master, err := host.Local(ctx, host.LocalOptions{Root: filepath.Join(box.Dir, "m1")})
 	if err != nil {
@@ -173,8 +173,9 @@ func warnIfUnconfined(ctx context.Context, std streams, box *sandbox.Sandbox) {
 	defer master.Close()
 	if reason := master.Unconfined(ctx); reason != "" {
 		fmt.Fprintf(std.out, `
-Warning:  Commands in your own playbooks and hooks will act on this machine.
-          The built-in playbooks stay in the sandbox.
+Warning:  The sandbox cannot confine the commands of your own steps. Emulated
+          ones run, and those with read_only read this machine. Those with
+          harmless are skipped, and all others are refused.
 Reason:   %s
 Fix:      Use Linux 5.12 or later, and allow mounts in user namespaces, which
           most containers forbid. On Ubuntu, this allows them until a reboot:
