@@ -179,6 +179,7 @@ type (
 	describer    = contract.Describer                         // It has facts that depend on its arguments.
 
 	controllerUser = contract.ControllerUser                 // Its arguments name files of the controller.
+	finalChecker   = contract.FinalChecker[Probe, Finding]   // It tells which processes a run has left stale.
 	restoreChecker = contract.RestoreChecker[Probe, Attempt] // It tells whether a rollback would meet a conflict.
 )
 

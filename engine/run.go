@@ -98,6 +98,7 @@ func (r *Runner) Run(ctx context.Context, plan *Plan, origin Origin) *Report {
 		x.runOwedFinally(ctx)
 		x.lastPlays(ctx)
 		x.recheck(ctx)
+		x.reportStaleProcesses(ctx)
 	}
 	x.close(ctx)
 	return x.report(ctx)

@@ -97,6 +97,29 @@ func (v stepView) SoFar() (took time.Duration, changes []Change) {
 	return took, changes
 }
 
+func (v stepView) SinceFirstProgram() (ago time.Duration, hasRun bool) {
+	s := v.s
+	if s.replay == nil { // A plan runs none.
+		return 0, false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var steps []*StepReport
+	for _, result := range s.replay.log.host(s.h.name).results {
+		if result.run != s.plan.Run.ID {
+			steps = append(steps, &result.StepReport)
+		}
+	}
+	for _, step := range append(steps, s.h.reports...) {
+		isProgram := s.plan.registry[step.Action].Watch != nil || s.actions[step.Action].Watch != nil
+		isHere := step.On == "" || step.On == s.h.name
+		if isProgram && isHere && step.Effect != Reads && step.Status != StatusSkipped && !step.Started.IsZero() {
+			return s.Now().Sub(step.Started), true
+		}
+	}
+	return 0, false
+}
+
 func (v stepView) HasFinding(code, component string) bool {
 	return slices.ContainsFunc(v.s.h.findings, func(f actionFinding) bool { return f.Code == code && f.Component == component })
 }

@@ -36,6 +36,10 @@ func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Con
 		why = display.Message("this run does not rely on reloading")
 	}
 	if older == "" {
+		why = display.Message("this run writes a file that is read at startup")
+		older = a.olderThanSettings(ctx, p, m, newest.StartedAt)
+	}
+	if older == "" {
 		why = ""
 		older = notReloaded(ctx, p, layout, m, newest.StartedAt)
 	}
@@ -142,12 +146,17 @@ func olderThanFiles(ctx context.Context, p engine.Probe, layout kube.Layout, m k
 		if r.Live && !alsoReloaded || age.OfProcess(ctx, p, started, f) != age.Older {
 			continue
 		}
-		if f.Pending {
-			return "older than " + r.Path + " will be"
-		}
-		return "older than " + r.Path
+		return olderThan(r.Path, f)
 	}
 	return ""
+}
+
+// olderThan is the state of a process that has not read the file at a path.
+func olderThan(name string, file kube.File) string {
+	if file.Pending {
+		return "older than " + name + " will be"
+	}
+	return "older than " + name
 }
 
 // notReloaded says that a process has not reloaded a changed certificate, although it should do

@@ -3,7 +3,6 @@ package restart
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -27,7 +26,7 @@ type RestartContainer struct {
 	Components   []string        `yaml:"components" default:"[etcd, kube-apiserver, kube-controller-manager, kube-scheduler]" doc:"the components to restart, in this order"`
 	Method       string          `yaml:"method" default:"auto" enum:"auto|container|manifest|none" doc:"container stops the container; manifest moves the manifest; auto uses container if a container tool is available, otherwise manifest; none restarts nothing"`
 	All          bool            `yaml:"all" doc:"also restart components that reload changed files by themselves: etcd, and kube-apiserver from 1.26.2"`
-	Others       bool            `yaml:"others" doc:"then also restart other running static pods, such as kube-vip, that are older than a kubeconfig or certificate that they read"`
+	Others       bool            `yaml:"others" doc:"then also restart other running static pods, such as kube-vip, that still use an old file"`
 	Force        bool            `yaml:"force" doc:"also restart components that were started after their files were written"`
 	Grace        schema.Duration `yaml:"grace" default:"5s" waits:"12" doc:"with the container method: how long a container may take to stop before it is killed (at least 30s for etcd); an API server finishes its requests quickly, but waits for watches the whole time"`
 	Wait         schema.Duration `yaml:"wait" default:"3m" waits:"24" doc:"how long to wait until a new container is healthy"`
@@ -48,6 +47,8 @@ type RestartContainer struct {
 	node            startinputs.Node  // what the last Check has read
 	awaitedReloads  []string          // the components that have had their time to reload a certificate
 	workspace       engine.Workspace
+
+	settings map[string][]writtenSetting // The last Check has found these, by component.
 
 	refusals startinputs.Refusals // A repair leaves these components running.
 
@@ -86,6 +87,13 @@ later, or 1.24.11 and 1.25.7) serves it within a second, and uses its new client
 certificate for kubelets within five minutes. These two are restarted only if they
 still serve an old certificate after that. Because only the current state matters,
 a run after a crash makes up for missed restarts, and nothing is restarted twice.
+
+A component is also restarted for any other file in its flags, such as an audit
+policy, if this run has written or restored it. A rollback makes one exception: an
+older encryption config may lack a key, so it only reports that file.
+
+If no step restarts a static pod that uses a replaced file, that is a finding at
+the end of the run. With the method none, the restarts are left to you.
 
 At startup, kube-apiserver also generates a loopback certificate, which it keeps
 only in memory: for 365 days up to 1.32, for three years from 1.33. Once that has
@@ -143,6 +151,8 @@ var (
 	_ contract.Describer  = (*RestartContainer)(nil)
 	_ startinputs.Checker = (*RestartContainer)(nil)
 	_ quorum.Waiter       = (*RestartContainer)(nil)
+
+	_ contract.FinalChecker[engine.Probe, engine.Finding] = (*RestartContainer)(nil)
 )
 
 // Follow implements engine.Follower.
@@ -215,6 +225,9 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 	a.awaitedReloads = nil
 	a.onlyAwaited = nil
 	stopped := a.stoppedBeforeCut(p, running)
+	if err := a.findSettings(ctx, p, layout); err != nil {
+		return engine.Result{}, err
+	}
 	a.adopt(ctx, p, layout, running)
 	a.notRunning = slices.DeleteFunc(slices.Clone(a.Components), func(component string) bool { return len(running.Of(component)) > 0 })
 	notParked := slices.Clone(a.Components)
@@ -258,9 +271,6 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 			return engine.Result{}, err
 		}
 	}
-	for name, older := range a.others(ctx, p, layout, running) {
-		res.Warnings = append(res.Warnings, display.Message("the static pod %s is %s, and is not restarted; add it to components if it reads that file only at startup", name, older))
-	}
 	slices.Sort(res.Warnings)
 	return res, nil
 }
@@ -279,28 +289,32 @@ func (a *RestartContainer) list(ctx context.Context, p engine.Probe, c node.Cont
 // adopt makes the other static pods that must restart components of this step.
 func (a *RestartContainer) adopt(ctx context.Context, p engine.Probe, layout kube.Layout, running node.Listing) {
 	if a.Others {
-		a.Components = slices.Concat(a.Components, slices.Sorted(maps.Keys(a.others(ctx, p, layout, running))))
+		a.Components = slices.Concat(a.Components, a.others(ctx, p, layout, running))
 	}
 }
 
-// others returns the other static pods that still use an old file, each with the reason, such as
+// others returns the sorted names of the other static pods that still use an old file, such as
 // a load balancer that uses a lease of the API server.
-func (a *RestartContainer) others(ctx context.Context, p engine.Probe, layout kube.Layout, running node.Listing) map[string]string {
-	list := map[string]string{}
+func (a *RestartContainer) others(ctx context.Context, p engine.Probe, layout kube.Layout, running node.Listing) (names []string) {
 	for _, m := range layout.Pods.Manifests {
-		if slices.Contains(a.Components, m.Component) || slices.Contains(kube.Components(), m.Component) || len(layout.Reads(m)) == 0 {
+		if slices.Contains(a.Components, m.Component) || !isOtherPod(m) {
 			continue
 		}
 		containers := running.Of(m.Component)
 		if len(containers) == 0 {
 			continue
 		}
-		if older := a.older(ctx, p, layout, m, containers[0].StartedAt); older != "" {
-			list[m.Component] = older
+		started := containers[0].StartedAt
+		if a.older(ctx, p, layout, m, started) != "" || a.olderThanSettings(ctx, p, m, started) != "" {
+			names = append(names, m.Component)
 		}
 	}
-	return list
+	slices.Sort(names)
+	return slices.Compact(names)
 }
+
+// isOtherPod reports whether a static pod is no part of the control plane.
+func isOtherPod(m kube.Manifest) bool { return !slices.Contains(kube.Components(), m.Component) }
 
 // Apply implements engine.Applier.
 func (a *RestartContainer) Apply(ctx context.Context, h engine.Host) error {

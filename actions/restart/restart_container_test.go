@@ -224,8 +224,8 @@ spec:
   - {name: kubeconfig, hostPath: {path: /etc/kubernetes/admin.conf}}
 `
 
-// TestRestartContainerOthers warns of a load balancer on the master that still uses the old
-// admin certificate, and restarts it only if it is in components.
+// TestRestartContainerOthers has a load balancer on the master that still uses the old
+// admin certificate. It is restarted if it is in components, or with others, and reported until then.
 func TestRestartContainerOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.NewNode(t, "crictl")
@@ -238,15 +238,18 @@ func TestRestartContainerOthers(t *testing.T) {
 		res, err := restart("auto").Check(t.Context(), n)
 		require.NoError(t, err)
 		require.Empty(t, res.Changes)
-		require.Equal(t, []string{"the static pod kube-vip is older than /etc/kubernetes/admin.conf, and is not restarted; add it to components if it reads that file only at startup"}, res.Warnings)
+		require.Empty(t, res.Warnings, "a later step may restart it")
+		run := afterSteps{FakeNode: n, actions: []string{"restart-container"}}
+		findings := new(RestartContainer).CheckAtEnd(t.Context(), run)
+		require.Len(t, findings, 1)
+		require.Equal(t, "no step restarts kube-vip, so it keeps the old version of /etc/kubernetes/admin.conf", findings[0].What)
+		require.Empty(t, new(RestartContainer).CheckAtEnd(t.Context(), n), "the playbook has nothing to do with it")
 
 		named := restart("auto")
 		named.Components = append(named.Components, "kube-vip")
 		require.Empty(t, nodetest.RunStep(t, named, n).Warnings)
 		require.Equal(t, []string{"stop kube-vip-m1"}, n.Actions)
-		res, err = restart("auto").Check(t.Context(), n)
-		require.NoError(t, err)
-		require.Empty(t, res.Warnings)
+		require.Empty(t, new(RestartContainer).CheckAtEnd(t.Context(), run))
 
 		all := restart("auto")
 		all.Others = true

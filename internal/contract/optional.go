@@ -12,6 +12,15 @@ import "context"
 // the run of its workspace. The engine applies it after a reconnection, before it repeats the change.
 const RepairAction = "repair-run"
 
+// RestartAction names the [FinalChecker] that restarts static pods.
+const RestartAction = "restart-container"
+
+// FinalChecker is an action that can tell which processes a run has left with a replaced file.
+type FinalChecker[Probe, Finding any] interface {
+	// CheckAtEnd is called without arguments, after the last step of a run or a plan, even if no step has the action.
+	CheckAtEnd(ctx context.Context, p Probe) []Finding
+}
+
 // Rehearser is an action that can tell before its turn that it would fail, for a reason that Check does not look for.
 // A run finds that out by trying, so it usually does not ask.
 type Rehearser[Probe any] interface {

@@ -51,6 +51,10 @@ type View[Probe, Action, Change any] interface {
 	// changes that they would have made.
 	SoFar() (took time.Duration, changes []Change)
 
+	// SinceFirstProgram returns how long ago the run, or one that it resumes, has started the first command or plugin
+	// that may have changed files on the host.
+	SinceFirstProgram() (ago time.Duration, hasRun bool)
+
 	// Resumed returns the past of a resumed run. It is zero for a new one.
 	Resumed() Past
 
@@ -158,6 +162,9 @@ func (Outside[_, _, _]) StartedHosts() []string { return nil }
 
 // SoFar implements [View].
 func (Outside[_, _, Change]) SoFar() (time.Duration, []Change) { return 0, nil }
+
+// SinceFirstProgram implements [View].
+func (Outside[_, _, _]) SinceFirstProgram() (time.Duration, bool) { return 0, false }
 
 // Resumed implements [View].
 func (Outside[_, _, _]) Resumed() Past { return Past{} }

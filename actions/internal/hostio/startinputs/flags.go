@@ -128,7 +128,7 @@ func presumedInputs(args kube.Args) (inputs []input) {
 	for _, flag := range flagNames(args) {
 		file := args.Value(flag)
 		mayBePattern := strings.ContainsAny(file, "*?[{,")
-		if (isConfigFile(file) || configFlag().MatchString(flag)) && !mayBePattern {
+		if (kube.IsNamedLikeConfig(file) || configFlag().MatchString(flag)) && !mayBePattern {
 			dashes := "--"[:min(2, len(flag))]
 			in := input{path: file, namedBy: dashes + flag, format: anyPath, need: presumed}
 			in.changesRoutinely = isKubeadmsKubeconfig(file) || strings.HasSuffix(flag, "kubeconfig")
@@ -136,10 +136,6 @@ func presumedInputs(args kube.Args) (inputs []input) {
 		}
 	}
 	return inputs
-}
-
-func isConfigFile(name string) bool {
-	return slices.Contains([]string{".cfg", ".conf", ".ini", ".toml", ".yaml", ".yml"}, path.Ext(name))
 }
 
 func isKubeadmsKubeconfig(name string) bool {

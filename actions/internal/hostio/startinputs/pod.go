@@ -36,7 +36,7 @@ func (p *process) examinePod(ctx context.Context, m kube.Manifest, running cri.C
 	}
 	mounts := model.MountsOf(pod, containers[i])
 	p.started, p.args, p.onHost = running.StartedAt, m.Args, mounts.OnHost
-	p.restartCommand = stopCommand(p.restart.Node.Runtime, running)
+	p.restartCommand = StopCommand(p.restart.Node.Runtime, running)
 	inputs := append(p.inputsOfFlags(), inputsOfMounts(mounts, m.Path)...)
 	if kubeapi.Simulated(p.probe) { // A directory has neither images nor a kubelet.
 		if len(mounts) == 0 { // The components of the sandbox read the files of their host.
@@ -69,8 +69,8 @@ func (p *process) wouldGetNewManifest(m kube.Manifest) bool {
 	return p.isPlan && slices.ContainsFunc(p.runChanges, replacesIt)
 }
 
-// stopCommand returns a command that stops a container, after which the kubelet starts a new one.
-func stopCommand(runtime node.Containers, c cri.Container) string {
+// StopCommand returns a command that stops a container, after which the kubelet starts a new one.
+func StopCommand(runtime node.Containers, c cri.Container) string {
 	const grace = 5 * time.Second
 	argv := []string{"kill", strconv.Itoa(c.Pid)}
 	switch runtime.Tool {
@@ -88,14 +88,14 @@ func inputsOfMounts(mounts model.Mounts, manifest string) (inputs []input) {
 	for _, m := range mounts {
 		in := input{path: m.At, namedBy: display.Message("a hostPath in %s", manifest), format: anyPath}
 		isCreated := m.HostPathType == "" || strings.HasSuffix(m.HostPathType, "OrCreate")
-		if isCreated && !isConfigFile(m.From) {
+		if isCreated && !kube.IsNamedLikeConfig(m.From) {
 			continue
 		}
 		if isCreated {
 			in.need = presumed
 		}
 		// A mounted file may also be a log or a socket, which changes all the time.
-		in.changesRoutinely = isKubeadmsKubeconfig(m.From) || !isConfigFile(m.From)
+		in.changesRoutinely = isKubeadmsKubeconfig(m.From) || !kube.IsNamedLikeConfig(m.From)
 		inputs = append(inputs, in)
 	}
 	return inputs

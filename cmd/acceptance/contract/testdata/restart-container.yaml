@@ -30,8 +30,25 @@
     timeout 120 sh -c 'until grep -q kube-vip run/demo/crictl-ps.json; do sleep 0.1; done'
   earlier: {id: admin, action: gen-kubeconfig, with: {name: admin}}
   with: {}
-  warns: the static pod kube-vip is older
+  warns: no step restarts kube-vip
   then: {with: {others: true}, restarts: [kube-vip]}
+- name: an audit policy
+  full: true
+  running: true
+  given: |
+    put etc/kubernetes/audit.yaml '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None}]}'
+    sed -i 's|^\( *\)- --secure-port.*|&\n\1- --audit-policy-file=/etc/kubernetes/audit.yaml|' etc/kubernetes/manifests/kube-apiserver.yaml
+  with: {components: [kube-apiserver], force: true}
+  restarts: [kube-apiserver]
+  warns: also applies what has changed
+  repeats: true
+  then:
+    earlier:
+      id: policy
+      action: write-file
+      with: {dest: /etc/kubernetes/audit.yaml, text: "{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata}]}"}
+    with: {components: [kube-apiserver]}
+    restarts: [kube-apiserver]
 - name: the quorum
   running: true
   play: "hosts: masters, serial: all"

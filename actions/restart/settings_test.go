@@ -1,0 +1,147 @@
+package restart
+
+import (
+	"context"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"certbook/actions/internal/hostio/age"
+	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/node/nodetest"
+	"certbook/engine"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// hostInRun is a host in a run that has made some changes.
+type hostInRun struct {
+	engine.Host
+	inrun.Outside
+	changes  []engine.Change
+	mustGoOn bool
+	program  time.Time // The first command has started at this time.
+}
+
+func (h hostInRun) RunView() inrun.View                     { return h }
+func (h hostInRun) SoFar() (time.Duration, []engine.Change) { return 0, h.changes }
+func (h hostInRun) MustGoOn() bool                          { return h.mustGoOn }
+
+func (h hostInRun) SinceFirstProgram() (time.Duration, bool) {
+	return time.Since(h.program), !h.program.IsZero()
+}
+
+// afterSteps is a node in a run that has written some files, and whose playbook has some actions.
+type afterSteps struct {
+	*nodetest.FakeNode
+	inrun.Outside
+	written, actions []string
+}
+
+func (n afterSteps) RunView() inrun.View        { return n }
+func (n afterSteps) HasAction(name string) bool { return slices.Contains(n.actions, name) }
+
+func (n afterSteps) SoFar() (_ time.Duration, changes []engine.Change) {
+	for _, file := range n.written {
+		changes = append(changes, engine.Change{Subject: file, Path: file})
+	}
+	return 0, changes
+}
+
+func TestRestartForAWrittenFile(t *testing.T) {
+	const file, manifest = "/etc/site/file", "/etc/kubernetes/manifests/kube-apiserver.yaml"
+	const encryption = "--encryption-provider-config=" + file
+	for name, c := range map[string]struct {
+		flags, content       string
+		byOthers, inRollback bool
+		restarts             bool
+		finding              string
+	}{
+		"a policy":                 {flags: "--audit-policy-file=" + file, restarts: true, finding: "no step restarts kube-apiserver"},
+		"a value in the next word": {flags: "--audit-policy-file " + file, restarts: true, finding: "no step restarts kube-apiserver"},
+		"a restored policy":        {flags: "--audit-policy-file=" + file, inRollback: true, restarts: true, finding: "no step restarts"},
+		"an edit of somebody else": {flags: "--audit-policy-file=" + file, byOthers: true},
+		"a log":                    {flags: "--audit-log-path=" + file},
+		"a certificate":            {flags: "--oidc-ca-file=" + file, content: "-----BEGIN CERTIFICATE-----\n"},
+		"a file that it reloads":   {flags: "--authentication-config=" + file, restarts: true},
+		"new encryption keys":      {flags: encryption, restarts: true, finding: "Secrets become unreadable"},
+		"restored encryption keys": {flags: encryption, inRollback: true, finding: "Secrets become unreadable"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := nodetest.NewNode(t, "crictl")
+				files, err := n.ReadFiles(t.Context(), manifest)
+				require.NoError(t, err)
+				const program = "    - kube-apiserver\n"
+				require.Contains(t, string(files[0].Data), program)
+				flags := "    - " + strings.ReplaceAll(c.flags, " ", "\n    - ") + "\n"
+				n.Put(manifest, []byte(strings.Replace(string(files[0].Data), program, program+flags, 1)))
+				n.Advance(time.Minute)
+				n.Put(file, []byte(c.content+"new"))
+				run := afterSteps{FakeNode: n, written: []string{file}}
+				if c.byOthers {
+					run.written = []string{"/etc/hosts"}
+				}
+				if c.inRollback {
+					run.actions = []string{"undo-run"}
+				}
+
+				res, err := restart("auto").Check(t.Context(), run)
+				require.NoError(t, err)
+				require.Equal(t, c.restarts, len(res.Changes) == 1, res.Changes)
+				findings := new(RestartContainer).CheckAtEnd(t.Context(), run)
+				if c.finding == "" {
+					require.Empty(t, findings)
+					return
+				}
+				require.Len(t, findings, 1)
+				require.Contains(t, findings[0].What, c.finding)
+			})
+		})
+	}
+}
+
+// TestWrittenFiles asks for /etc/policy, which is a link to /v1/policy.
+func TestWrittenFiles(t *testing.T) {
+	const arrange = "mkdir etc v1 v2; echo 1 >v1/policy; echo 2 >v2/policy; ln -s ../v1/policy etc/policy; ln -s v1/policy alias"
+	for _, c := range []struct {
+		command, named string
+		isWritten      bool
+	}{
+		{"echo 3 >v1/policy", "/v1/policy", true},
+		{"echo 3 >v1/policy", "/alias", true},
+		{"echo 3 >v1/policy", "/v2/policy", false},
+		{"echo 3 >v1/policy", "", true},
+		{"mv v2/policy v1/policy", "", true},
+		{"ln -sfn ../v2/policy etc/policy", "", true},
+		{"chmod 600 v1/policy; touch etc/other", "", false},
+	} {
+		h, at := nodetest.TempHost(t)
+		shell := func(script string) {
+			cmd := exec.Command("sh", "-ec", script)
+			cmd.Dir = at("/")
+			out, err := cmd.CombinedOutput()
+			require.NoError(t, err, "%s", out)
+		}
+		shell(arrange)
+		started := time.Now()
+		run := hostInRun{Host: exactClock{h}, program: started}
+		if c.named != "" {
+			run = hostInRun{Host: h, changes: []engine.Change{{Path: c.named}}}
+		}
+		time.Sleep(2 * oneCall) // The times of files must differ by more than that.
+		shell(c.command)
+		written, err := writtenFiles(t.Context(), run, []string{"/etc/policy"}, nil)
+		require.NoError(t, err)
+		assert.Equal(t, c.isWritten, age.Written(written["/etc/policy"]).After(started), c)
+	}
+}
+
+// exactClock is a host whose clock is read without a delay.
+type exactClock struct{ engine.Host }
+
+func (exactClock) Now(context.Context) (time.Time, error) { return time.Now(), nil }
