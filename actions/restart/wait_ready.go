@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/clusterview"
+	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
@@ -18,7 +20,7 @@ import (
 
 // WaitReady waits until health endpoints report success.
 type WaitReady struct {
-	Components []string        `yaml:"components" default:"[etcd, kube-apiserver, kube-controller-manager, kube-scheduler]" doc:"components on this host; those without a manifest here are skipped"`
+	Components []string        `yaml:"components" default:"[etcd, kube-apiserver, kube-controller-manager, kube-scheduler]" doc:"components on this host; those without a manifest here are skipped, but a misspelled name is refused"`
 	URLs       []string        `yaml:"urls" examples:"[[\"https://127.0.0.1:8443/readyz\"]]" doc:"additional http or https URLs, requested from the host; their certificates are not verified"`
 	Node       bool            `yaml:"node" doc:"also wait until this host's kubelet reports to the API server, which is checked with the kubelet's own certificate"`
 	Within     schema.Duration `yaml:"within" default:"3m" waits:"2" doc:"how long to wait"`
@@ -198,6 +200,13 @@ func (a *WaitReady) targets(ctx context.Context, p engine.Probe) ([]target, erro
 		if err != nil {
 			return nil, err
 		}
+		unknown, err := lookup.Components(layout, a.Components)
+		if err != nil && !inrun.Of(p).MustGoOn() {
+			return nil, err
+		} else if err != nil {
+			unknown = []string{err.Error()}
+		}
+		engine.Warn(ctx, unknown...)
 		if a.Node {
 			list = append(list, target{name: "node " + layout.Node.Name, layout: layout, node: true, watch: startup.ForKubelet(p, layout)})
 		}

@@ -134,3 +134,11 @@ func TestWaitReady(t *testing.T) {
 	})
 	require.ErrorContains(t, (&WaitReady{URLs: []string{"ftp://x"}}).Validate(), `"ftp://x" is not an http or https URL`)
 }
+
+func TestWaitReadyRefusesAMisspelledComponent(t *testing.T) {
+	n := nodetest.NewNode(t, "crictl")
+	_, err := (&WaitReady{Components: []string{"apiserver"}}).Check(t.Context(), n)
+	require.ErrorContains(t, err, `did you mean "`+kube.APIServer+`"?`)
+	_, err = (&WaitReady{Components: []string{"apiserver"}}).Check(t.Context(), hostInRun{Host: n, mustGoOn: true})
+	require.NoError(t, err)
+}
