@@ -22,7 +22,7 @@ import (
 // RestartService restarts or reloads a systemd service.
 type RestartService struct {
 	Name         string          `yaml:"name" subject:"true" required:"true" examples:"[kubelet, haproxy]" doc:"the unit, for example kubelet or kubelet.service"`
-	Reads        []string        `yaml:"reads" examples:"[[/etc/kubernetes/admin.conf]]" doc:"files (or patterns) that the service reads only at startup or on a reload"`
+	Reads        []string        `yaml:"reads" examples:"[[/etc/kubernetes/admin.conf]]" doc:"files, directories or patterns that the service reads only at startup or on a reload"`
 	Reload       bool            `yaml:"reload" verb:"reload" doc:"reload it instead, if it is running; the unit must have ExecReload"`
 	Force        bool            `yaml:"force" doc:"restart it even if it was started after these files were written"`
 	DaemonReload bool            `yaml:"daemon_reload" default:"true" doc:"run 'systemctl daemon-reload' first"`
@@ -66,8 +66,12 @@ func RestartServiceSpec() engine.Spec {
 		Doc: `Without reads, the service is restarted once. With reads, it is restarted only if
 it is not running, or if one of these files was written, moved or linked into place
 since it was started. A new mode or owner also counts, except for the certificates
-of Kubernetes. An entry of reads that matches no file is a warning. So is a
-health_url that fails while no restart is needed.
+of Kubernetes. A directory stands for the files directly in it.
+
+The step is refused if no entry of reads matches, or if one is a near miss of a
+file that is not listed. Once the run has changed something, that is a finding
+instead. Any other entry without a match is a warning. A health_url that fails
+while no restart is needed is a finding, and rolls nothing back.
 
 The service must then stay up for 5 seconds, or for 2 after a restart with
 health_url, but no longer than wait. If it exits, the step fails and quotes its log.
@@ -208,11 +212,13 @@ func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Resu
 			"remove 'reload: true' to restart it", a.Name)
 		return engine.Result{}, refusal.Of(noReload, unitDirs...)
 	}
-	res.Warnings, err = a.warnOfReads(ctx, p)
-	if staysAsItIs := len(res.Changes) == 0 && a.done == ""; staysAsItIs {
-		res.Warnings = append(res.Warnings, a.warnOfHealth(ctx, p)...)
+	if err := a.judgeReads(ctx, p, &res); err != nil {
+		return engine.Result{}, err
 	}
-	return res, err
+	if staysAsItIs := len(res.Changes) == 0 && a.done == ""; staysAsItIs {
+		a.judgeHealth(ctx, p, &res)
+	}
+	return res, nil
 }
 
 // checkUnit says whether a unit that exists must be restarted or reloaded, or proves that it was.

@@ -15,6 +15,7 @@ var (
 	disarmScript = script.Read(scripts, "disarm.sh")
 	moveScript   = script.Read(scripts, "move.sh")
 
-	dependentsScript = script.Read(scripts, "dependents.sh")
-	pathTimesScript  = script.Read(scripts, "path-times.sh")
+	dependentsScript  = script.Read(scripts, "dependents.sh")
+	newestFilesScript = script.Read(scripts, "newest-files.sh")
+	pathTimesScript   = script.Read(scripts, "path-times.sh")
 )

@@ -2,11 +2,14 @@ package restart
 
 import (
 	"context"
+	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/internal/hostio/age"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/systemd"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -21,7 +24,7 @@ func (a *RestartService) unreadFile(ctx context.Context, p engine.Probe, u syste
 	if err != nil {
 		return "", err
 	}
-	files, err := p.ReadFiles(ctx, a.Reads...)
+	files, err := a.filesInReads(ctx, p)
 	if err != nil {
 		return "", err
 	}
@@ -35,7 +38,7 @@ func (a *RestartService) unreadFile(ctx context.Context, p engine.Probe, u syste
 		return f.Path, nil
 	}
 	isPlain := func(pattern string) bool {
-		return slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == pattern && f.Err == "" })
+		return slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == path.Clean(pattern) && f.Err == "" })
 	}
 	for _, pattern := range a.Reads {
 		if !isPlain(pattern) && getsNewFile(ctx, p, pattern) {
@@ -45,7 +48,7 @@ func (a *RestartService) unreadFile(ctx context.Context, p engine.Probe, u syste
 	// A rollback may also remove a file, or turn a link to an older one. No date shows that.
 	for _, pattern := range a.Reads {
 		isPlainFile := slices.ContainsFunc(files, func(f engine.File) bool {
-			return f.Path == pattern && f.Target == "" && !f.ModTime.IsZero()
+			return f.Path == path.Clean(pattern) && f.Target == "" && !f.ModTime.IsZero()
 		})
 		if a.follows && !isPlainFile {
 			return pattern, nil
@@ -53,6 +56,65 @@ func (a *RestartService) unreadFile(ctx context.Context, p engine.Probe, u syste
 	}
 	// Some services set the owner or the mode of their files while they start, so only later changes count.
 	return a.movedFile(ctx, p, files, last.ended), nil
+}
+
+// filesInReads returns what the entries of reads match, and the files directly in the directories among that.
+// A directory itself counts as well, because only its date shows that a file was removed.
+func (a *RestartService) filesInReads(ctx context.Context, p engine.Probe) ([]engine.File, error) {
+	matches, dirs, err := readWithDirectories(ctx, p, a.Reads...)
+	if err != nil {
+		return nil, err
+	}
+	var files []engine.File
+	for _, dir := range dirs {
+		inside, err := filesIn(ctx, p, dir)
+		if err != nil {
+			return nil, fmt.Errorf("reads: %s: %w", dir, err)
+		}
+		files = append(files, inside...)
+	}
+	return append(files, matches...), nil
+}
+
+// readWithDirectories is ReadFiles, and also says which of the matches are directories.
+func readWithDirectories(ctx context.Context, p engine.Probe, patterns ...string) (files []engine.File, dirs []string, err error) {
+	var all []string
+	for _, pattern := range patterns {
+		all = append(all, pattern, path.Clean(pattern)+"/") // The second one matches only directories.
+	}
+	found, err := p.ReadFiles(ctx, all...)
+	isSeen := map[string]bool{}
+	for _, f := range found {
+		if strings.HasSuffix(f.Path, "/") {
+			dirs = append(dirs, path.Clean(f.Path))
+		}
+		if f.Path = path.Clean(f.Path); !isSeen[f.Path] {
+			isSeen[f.Path] = true
+			files = append(files, f)
+		}
+	}
+	return files, dirs, err
+}
+
+// filesIn returns the files directly in a directory. If they are too many to be read, it returns the newest ones.
+func filesIn(ctx context.Context, p engine.Probe, dir string) ([]engine.File, error) {
+	inside := path.Join(record.Pattern(dir), "*")
+	hidden := path.Join(record.Pattern(dir), ".[!.]*")
+	files, subdirs, err := readWithDirectories(ctx, p, inside, hidden)
+	if err == nil {
+		return slices.DeleteFunc(files, func(f engine.File) bool { return slices.Contains(subdirs, f.Path) }), nil
+	}
+	out, err := p.Query(ctx, engine.Script("look for the newest files in "+dir, newestFilesScript, p.Path(dir)))
+	if err != nil {
+		return nil, err
+	}
+	var newest []string
+	for field := range strings.SplitSeq(string(out.Stdout), "\x00") {
+		if _, name, ok := strings.Cut(field, "/"); ok {
+			newest = append(newest, record.Pattern(path.Join(dir, name)))
+		}
+	}
+	return p.ReadFiles(ctx, newest...)
 }
 
 // movedFile returns the first file that was moved, copied or linked into place after a time, or "".

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -87,6 +88,41 @@ func Unmatched(ctx context.Context, p engine.Probe, argument string, patterns ..
 // NoMatch returns the warning for a path or pattern in an argument that matches nothing on the host.
 func NoMatch(ctx context.Context, p engine.Probe, argument, pattern string) string {
 	return WithNearest(ctx, p, display.Message("%s: %s matches nothing on this host", argument, pattern), pattern)
+}
+
+// NearMisses returns the spellings that a path or pattern without a match may have been meant to have. They differ from
+// it in the first name that is missing. planned has files that earlier steps write, which may not exist yet.
+func NearMisses(ctx context.Context, p engine.Probe, pattern string, planned []string) (spellings []string) {
+	found, err := findNearest(ctx, p, pattern, "list")
+	if err != nil || found.missing == "" {
+		return nil
+	}
+	rest := strings.TrimPrefix(path.Clean(pattern), path.Join(found.path, found.missing))
+	add := func(dir, wrong, name, rest string) {
+		if strings.HasPrefix(wrong, "*.") {
+			name = "*" + path.Ext(name)
+		}
+		if spelling := path.Join(dir, name) + rest; isNearMiss(wrong, name) && !slices.Contains(spellings, spelling) {
+			spellings = append(spellings, spelling)
+		}
+	}
+	for _, name := range found.entries {
+		add(found.path, found.missing, name, rest)
+	}
+	for _, file := range planned {
+		if path.Dir(file) == path.Dir(path.Clean(pattern)) {
+			add(path.Dir(file), path.Base(pattern), path.Base(file), "")
+		}
+	}
+	return spellings
+}
+
+// isNearMiss reports whether a name differs from another one by a typo, or is similar and only has another extension.
+func isNearMiss(name, other string) bool {
+	hasSameStem := strings.TrimSuffix(name, path.Ext(name)) == strings.TrimSuffix(other, path.Ext(other))
+	isShort := len(name) < 4 // Misspelt allows such a name no typo at all.
+	isSimilar := schema.Suggest(name, []string{other}) != ""
+	return name != other && (schema.Misspelt(name, []string{other}) != "" || isSimilar && (hasSameStem || isShort))
 }
 
 // CheckDirectory returns a refusal unless files can be created in a directory of the host, once that has been made.

@@ -139,7 +139,8 @@ func (p *process) aboutSettings(words string) subject { return subject{words, p.
 func (p *process) isExpected(in input) bool {
 	return slices.ContainsFunc(p.restart.Expected, func(pattern string) bool {
 		matches, _ := path.Match(pattern, in.path)
-		return matches
+		matchesDirectory, _ := path.Match(path.Clean(pattern), path.Dir(in.path))
+		return matches || matchesDirectory
 	})
 }
 

@@ -4,8 +4,9 @@
   restarts: [haproxy]
   judge: requested 'GET /healthz'
   then:
-    with: {name: haproxy, reads: [/srv/proxy.cfg], health_url: "http://HTTP_SERVER/503"}
+    with: {name: haproxy, reads: [/srv/proxy.cfg], health_url: "http://HTTP_SERVER/503", wait: 100ms}
     warns: needs no restart, but is not healthy
+    says: Needs attention
     then: {with: {name: haproxy.service, reads: [/srv/proxy.cfg], force: true, wait: 100ms}, restarts: [haproxy], repeats: true}
 - name: a reload
   earlier: {id: write, action: write-file, with: {dest: /srv/proxy.cfg, text: new}}
@@ -23,7 +24,6 @@
   earlier: {id: write, action: write-file, with: {dest: /srv/conf.d/a, text: new}}
   with: {name: haproxy, reads: ["/srv/*"], wait: 100ms}
   restarts: [haproxy]
-  warns: add /srv/conf.d/*
 - name: a unit from an earlier step
   given: started mine
   earlier: {id: write, action: write-file, with: {dest: /etc/systemd/system/mine.service, text: "[Service]"}}
@@ -50,10 +50,22 @@
 - name: a misspelled file
   given: put srv/ca.crt old
   with: {name: haproxy, reads: [/srv/ca.cert]}
-  warns: '/srv/ca.cert matches nothing on this host: there is no "ca.cert" in /srv; did you mean "ca.crt"?'
-- {name: a misspelled directory, with: {name: haproxy, reads: ["/etc/kubernets/*"]}, warns: 'did you mean "kubernetes"?'}
-- {name: below a file, with: {name: haproxy, reads: [/etc/hostname/x]}, warns: /etc/hostname is not a directory}
-- {name: a directory, given: started haproxy, with: {name: haproxy, reads: [/srv], wait: 100ms}, warns: add /srv/*}
+  refused: '/srv/ca.cert matches nothing on this host; did you mean "/srv/ca.crt"?'
+- name: a misspelled file beside one that exists
+  given: put srv/ca.crt old
+  with: {name: haproxy, reads: [/etc/hostname, /srv/ca.cert]}
+  refused: did you mean "/srv/ca.crt"?
+- name: a file that other hosts have
+  given: put srv/ca.crt old; started haproxy
+  with: {name: haproxy, reads: [/srv/ca.crt, /srv/ca.cert], wait: 100ms}
+  warns: /srv/ca.cert matches nothing on this host
+- {name: a misspelled directory, with: {name: haproxy, reads: ["/etc/kubernets/*"]}, refused: 'did you mean "/etc/kubernetes/*"?'}
+- {name: below a file, with: {name: haproxy, reads: [/etc/hostname/x]}, refused: /etc/hostname is not a directory}
+- name: a directory
+  given: put srv/tls/site.crt old; started haproxy
+  earlier: {id: write, action: write-file, with: {dest: /srv/tls/site.crt, text: new}}
+  with: {name: haproxy, reads: [/srv/tls/], wait: 100ms}
+  restarts: [haproxy]
 - {name: a file that few kubelets have, with: {name: kubelet, reads: [/var/lib/kubelet/pki/kubelet-server-current.pem]}, restarts: []}
 - name: masked
   given: printf '#!/bin/sh\necho LoadState=masked; echo ActiveState=inactive\n' >usr/bin/systemctl
