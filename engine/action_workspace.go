@@ -20,7 +20,7 @@ const (
 // Rollbacks, resumed runs and repairs look there, so documents cannot change them.
 type Workspace struct {
 	Run, Step string
-	On        string // see PlannedStep.On
+	On        string // the machine that the key "on" of the step names, or ""
 	Host      string // the host for which the step runs; "" if it runs once for all hosts, or outside of a run
 	IsCleanup bool   // The step is in finally or at always_after_host, so it has to run even if an answer is incomplete.
 	Shell     Shell  // An action that starts a program on the controller by itself does so in this shell.

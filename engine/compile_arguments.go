@@ -93,7 +93,7 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 	addPasswords(b.plan.secrets, "steps."+step.ID, args)
 	recordCommands(step, args, bound)
 	decoder := schema.Decoder{Deferred: ev.deferredType}
-	action := step.spec.New(Workspace{})
+	action := step.spec.New(Workspace{On: step.namedMachine(host.Name)})
 	decoder.Arguments(args, pos, argumentsOf(action))
 	bound.effect = step.spec.effect(action)
 	if repeater, ok := action.(Repeater); ok {
@@ -281,7 +281,7 @@ func (s *PlannedStep) action(run, host string, shell Shell, env map[string]any, 
 		return nil, firstErr
 	}
 	addPasswords(known, "", args) // One may come from the output of a step.
-	workspace := Workspace{Run: run, Step: s.workspace, On: s.On, IsCleanup: s.isCleanup, Shell: shell, secrets: known}
+	workspace := Workspace{Run: run, Step: s.workspace, On: s.namedMachine(host), IsCleanup: s.isCleanup, Shell: shell, secrets: known}
 	if !s.Once {
 		workspace.Host = host
 	}

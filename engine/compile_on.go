@@ -11,7 +11,7 @@ import (
 )
 
 // chooseMachine sets the machine that the key "on" of a step names. An expression there must give the same name on
-// all hosts of the play, including those that --limit excludes.
+// all hosts of the play, including those that --limit excludes, or else the name of each host itself.
 func (b *builder) chooseMachine(step *PlannedStep, written schema.Step, play PlannedPlay) {
 	on := *written.On
 	if !strings.Contains(on.Value, "${") {
@@ -23,19 +23,38 @@ func (b *builder) chooseMachine(step *PlannedStep, written schema.Step, play Pla
 		b.readVars[use[1]] = true
 	}
 	b.stepID = step.ID
-	for i, host := range slices.Concat(play.Hosts(), play.excluded) {
+	hosts := slices.Concat(play.Hosts(), play.excluded)
+	var names []string
+	for _, host := range hosts {
 		name, ok := b.evaluateMachine(on, play.vars[host])
-		switch {
-		case !ok:
+		if !ok {
 			return
-		case i == 0:
-			step.On = name
-			b.checkOtherMachine(step, on.Pos)
-		case name != step.On:
-			b.errs.Add(on.Pos, "on: this is %q for %s, but %q for another host of the play; %s", name, host, step.On, oneMachine)
+		}
+		names = append(names, name)
+	}
+	if len(hosts) == 0 {
+		return
+	}
+	step.On = names[0]
+	b.checkOtherMachine(step, on.Pos)
+	if len(hosts) > 1 && slices.Equal(names, hosts) {
+		step.On, step.isOnOwnHost = "", true
+		return
+	}
+	for i, name := range names {
+		if name != step.On {
+			b.errs.Add(on.Pos, "on: this is %q for %s, but %q for another host of the play; %s", name, hosts[i], step.On, oneMachine)
 			return
 		}
 	}
+}
+
+// namedMachine returns the machine that the key "on" of the step names for a host, or "".
+func (s *PlannedStep) namedMachine(host string) string {
+	if s.isOnOwnHost {
+		return host
+	}
+	return s.On
 }
 
 // oneMachine is the advice for a step whose machine would vary.

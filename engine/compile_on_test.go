@@ -12,6 +12,8 @@ func playWithOn(on string) string {
 	return "vars: {gateway: m3}\nplays: [{name: p, hosts: [m1, m2], steps: [{id: a, action: look, on: '" + on + "'}]}]"
 }
 
+const otherHost = `${host.name == "m1" ? "m2" : "m1"}`
+
 func TestAnExpressionChoosesTheMachineOfAStep(t *testing.T) {
 	for on, want := range map[string]string{
 		"${groups.masters[1]}": "m2",
@@ -25,7 +27,7 @@ func TestAnExpressionChoosesTheMachineOfAStep(t *testing.T) {
 
 func TestAStepHasOneMachineThatIsKnownBeforeTheRun(t *testing.T) {
 	for on, want := range map[string]string{
-		"${host.name}":      `on: this is "m2" for m2, but "m1" for another host of the play`,
+		otherHost:           `on: this is "m1" for m2, but "m2" for another host of the play`,
 		"${groups.masters}": "on: want the name of one host",
 		`${"m4"}`:           `on: no host "m4"`,
 		"${item}":           "a step has one machine, so write a step for each",
@@ -39,7 +41,7 @@ func TestAStepHasOneMachineThatIsKnownBeforeTheRun(t *testing.T) {
 }
 
 func TestTheMachineOfAStepDoesNotDependOnTheLimit(t *testing.T) {
-	c := compiler(t, playWithOn("${host.name}"))
+	c := compiler(t, playWithOn(otherHost))
 	c.Limit = schema.Hosts{{Value: "m1"}}
 	_, err := c.Compile()
 	require.ErrorContains(t, err, "for another host of the play")

@@ -171,6 +171,7 @@ type PlannedStep struct {
 
 	hasOwnCondition bool // The user has written its condition.
 	isCleanup       bool // It is in finally, or at always_after_host.
+	isOnOwnHost     bool // Its key "on" names each host itself, so On is empty.
 
 	secrets *secret.Set // those of its plan, which complete its logged outputs
 

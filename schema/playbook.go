@@ -57,7 +57,7 @@ type Step struct {
 	Action  Text      `yaml:"action" required:"true" doc:"the action"`
 	With    Arguments `yaml:"with" doc:"the action's arguments"`
 	Each    *Items    `yaml:"each" examples:"[[haproxy, keepalived]]" doc:"run the step once for each item of this list, one after the other; in with, when and until, item is the current one"`
-	On      *Text     `yaml:"on" examples:"[controller, lb1]" doc:"run the step on this machine, not on its host: controller, where certbook runs, or a host of the inventory, which may be an expression such as ${groups.masters[0]}; for run-command, wait-for and http-request"`
+	On      *Text     `yaml:"on" examples:"[controller, lb1]" doc:"run the step on this machine, not on its host: controller, where certbook runs, or a host of the inventory, which may be an expression such as ${groups.masters[0]} or ${host.name}; for run-command, wait-for and http-request"`
 	When    *Text     `yaml:"when" examples:"[steps.renew.changed]" doc:"an expression; the step is skipped when it is false"`
 	Retry   *Retry    `yaml:"retry" doc:"how a failed step is retried"`
 	Timeout Duration  `yaml:"timeout" default:"10m" doc:"timeout for each attempt; unless you set it, it grows to fit the arguments within, wait and grace, and command_timeout"`
