@@ -111,23 +111,23 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 	if description.VerifiesUse && len(ev.deferred) == 0 {
 		bound.useVerifier = action.(rehearser)
 	}
+	bound.mustStart = b.mustStart()
 	hasNoErrors := decoder.Empty() && b.errs.Len() == errsBefore
 	if hasNoErrors && len(ev.deferred) == 0 { // Validate would mistake a deferred value for a missing one.
-		if err := validate(action); b.isExcused(err) {
-			bound.isExcused = true
-		} else if err != nil {
+		err := validate(action)
+		if err != nil && !bound.excuses(err) {
 			decoder.Add(step.pos, "step %q: %v", step.ID, err)
-		} else if step.spec.Postpones {
+		} else if err == nil && step.spec.Postpones {
 			bound.postponer = action
 		}
 	}
 	b.errs.Append(&decoder.Diagnostics)
 }
 
-// isExcused reports whether an error of Validate only applies to new runs, and this one continues or undoes another.
-func (b *builder) isExcused(err error) bool {
+// excuses reports whether an error of Validate only applies to new runs, and this is none.
+func (s *boundStep) excuses(err error) bool {
 	var marked interface{ OnlyForNewRuns() }
-	return b.plan.Run.Operation != "" && errors.As(err, &marked)
+	return s.mustStart && errors.As(err, &marked)
 }
 
 // validate checks the action's own rules for its arguments, if it has any.
@@ -288,10 +288,10 @@ func (s *PlannedStep) action(run, host string, shell Shell, env map[string]any, 
 	action := s.spec.New(workspace)
 	decoder.Arguments(args, s.pos, argumentsOf(action))
 	err := decoder.Err()
-	if err == nil && !bound.isExcused {
+	if err == nil {
 		err = validate(action)
 	}
-	if err == nil {
+	if err == nil || bound.excuses(err) {
 		shell.resolvePaths(action)
 		return action, nil
 	}

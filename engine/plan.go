@@ -226,7 +226,7 @@ type boundStep struct {
 	touchesProcesses bool     // see Spec.touchesProcesses
 	restartsEachTime bool     // see [contract.Description]
 	readsController  bool     // see [contract.Description]
-	isExcused        bool     // An earlier release has begun the run with arguments that a new run must not have.
+	mustStart        bool     // The run is a repair, a resume or a rollback, so it may have arguments that a new one must not.
 }
 
 // expressions returns all expressions of the step.
