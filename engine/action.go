@@ -176,6 +176,7 @@ type (
 	stateKeeper  = contract.StateKeeper[Probe]                // Its rollback needs the state from before the run.
 	noteTaker    = contract.NoteTaker[Host]                   // It keeps notes on the host for later runs.
 	rechecker    = contract.Rechecker[Result, Finding]        // It tells what a repeated check could not see.
+	refuser      = contract.Refuser                           // It refuses arguments that would not hold.
 	describer    = contract.Describer                         // It has facts that depend on its arguments.
 
 	controllerUser = contract.ControllerUser                 // Its arguments name files of the controller.

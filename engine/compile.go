@@ -121,6 +121,7 @@ func (c Compiler) Compile() (*Plan, error) {
 		b.checkUnusedVariables()
 		b.warnOfMissingPlaces(missing)
 		b.checkDoubts()
+		b.checkRefusals()
 		b.checkSerial()
 	}
 	return b.finish()

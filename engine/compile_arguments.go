@@ -105,6 +105,7 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 	}
 	bound.touchesProcesses = step.spec.touchesProcesses(action)
 	bound.stateKeeper, _ = action.(stateKeeper)
+	bound.refuser, _ = action.(refuser)
 	description := descriptionOf(action)
 	bound.restartsEachTime = description.RestartsEachTime
 	bound.readsController = description.ReadsController

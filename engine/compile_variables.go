@@ -65,6 +65,7 @@ func (b *builder) newInventoryHost(name string) inventoryHost {
 		Groups:    b.Inventory.GroupsOf(name),
 		address:   entry.Address.Value,
 		isLocal:   entry.Connection == "local" && cmp.Or(entry.Root, "/") == "/",
+		isRemote:  entry.Connection != "local",
 		openEnded: b.Inventory.SecretsUnopened(),
 	}
 	if host.address == "" {

@@ -87,6 +87,7 @@ type PlannedHost struct {
 
 	address  string
 	isLocal  bool // It is the machine that runs Certbook, and no simulated node.
+	isRemote bool // It is reached over SSH.
 	excluded bool // --limit excludes the host.
 
 	// openEnded is set if the inventory's secrets were not decrypted. The host may then have more variables
@@ -220,6 +221,7 @@ type boundStep struct {
 	// These are the action with the arguments that are known before the run. They are nil for most actions.
 	startChecker startChecker
 	stateKeeper  stateKeeper
+	refuser      refuser
 	useVerifier  rehearser // see [contract.Description].VerifiesUse
 
 	mayRestart       []string // see Restarter

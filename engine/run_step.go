@@ -85,6 +85,9 @@ func (s *stepRun) run(ctx context.Context) {
 		return
 	}
 	action, err := s.newAction()
+	if err == nil {
+		err = s.refusalInTurn(action)
+	}
 	lost, needsLostOutput := errors.AsType[*lostOutputError](err)
 	if needsLostOutput && !lost.answerDiffers && s.earlier.verdict == resume.Recheck {
 		s.skipAsDone(ctx) // The check cannot be repeated, but it has passed with that output.

@@ -3,9 +3,11 @@ package basic
 import (
 	"fmt"
 	"maps"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"certbook/actions/internal/hostio/lookup"
@@ -13,7 +15,7 @@ import (
 	"certbook/schema/lazy"
 )
 
-// This file has the arguments of http-request that cannot be sent as they are written.
+// This file has the arguments of http-request that cannot be sent as they are written, or would not hold.
 
 // headerName matches a token of RFC 9110.
 var headerName = lazy.Regexp("^[-!#$%&'*+.^_`|~0-9A-Za-z]+$")
@@ -30,16 +32,51 @@ func (c call) checkCanBeSent() error {
 		}
 		seen[strings.ToLower(name)] = true
 	}
-	if _, err := c.encodeBody(); err != nil {
+	body, err := c.encodeBody()
+	if err != nil {
 		return fmt.Errorf("body: %w", err)
+	}
+	for name, value := range c.Headers {
+		hasOtherLength := strings.EqualFold(name, "Content-Length") && value != strconv.Itoa(len(body))
+		if hasOtherLength || strings.EqualFold(name, "Transfer-Encoding") {
+			return display.Errorf("headers: %s is not used, because it follows from the body; remove it", name)
+		}
+	}
+	mediaType := c.mediaType()
+	isNeverJSON := strings.HasSuffix(mediaType, "xml") || strings.HasPrefix(mediaType, "multipart/")
+	if isNeverJSON && c.isMislabelled() {
+		return display.Errorf("body: a mapping or a list is sent as JSON, which does not fit its Content-Type; write it as a text")
 	}
 	return lookup.CheckURL("url", c.URL)
 }
 
+// RefuseArguments implements contract.Refuser.
+func (a *HTTPRequest) RefuseArguments(isHostRemote bool) error {
+	if err := a.checkCalls(a.checkUsesCA); err != nil {
+		return err
+	}
+	if isHostRemote && !a.hasOn && a.onlyAsks() && a.isToLoopback() {
+		return display.Errorf("the controller would answer %s, not the host; to ask the host, add on: ${host.name} to the step; "+
+			"to ask the controller, add on: controller", a.String())
+	}
+	return nil
+}
+
+// checkUsesCA returns an error if the step has a CA, but would send a call without TLS.
+func (a *HTTPRequest) checkUsesCA(c call) error {
+	if a.CA != "" && strings.HasPrefix(strings.ToLower(c.URL), "http:") {
+		return display.Errorf("the step has ca, but its request would not be encrypted; begin the url with https://, or remove ca")
+	}
+	return nil
+}
+
+// onlyAsks reports whether the method is one that changes nothing.
+func (c call) onlyAsks() bool { return c.Method == http.MethodGet || c.Method == http.MethodHead }
+
 // isToLoopback reports whether the URL names the machine that sends the request.
 func (c call) isToLoopback() bool {
 	address, err := url.Parse(c.URL)
-	if err != nil {
+	if err != nil || address.Host == "" { // The URL is empty while it depends on another step.
 		return false
 	}
 	name := strings.TrimSuffix(strings.ToLower(address.Hostname()), ".")
@@ -61,24 +98,11 @@ func checkStatus(codes []int) error {
 	return nil
 }
 
-// warnings names the arguments that do not have the effect that they suggest.
+// warnings names the bodies that the server may not expect as JSON.
 func (a *HTTPRequest) warnings() (warnings []string) {
-	calls := []call{a.call}
-	if a.Undo != nil {
-		calls = append(calls, *a.Undo)
-	}
-	usesTLS := func(c call) bool { return strings.HasPrefix(strings.ToLower(c.URL), "https:") }
-	if a.CA != "" && !slices.ContainsFunc(calls, usesTLS) {
-		warnings = append(warnings, display.Message("ca is not used, because the request %s is not encrypted; begin its url with https://", a.String()))
-	}
-	for _, c := range calls {
-		if c.isMislabelled() {
+	for _, c := range []*call{&a.call, a.Undo} {
+		if c != nil && c.isMislabelled() {
 			warnings = append(warnings, display.Message("the body of %s is sent as JSON, although it has another Content-Type; write it as a text", c.String()))
-		}
-		for _, name := range slices.Sorted(maps.Keys(c.Headers)) {
-			if strings.EqualFold(name, "Content-Length") || strings.EqualFold(name, "Transfer-Encoding") {
-				warnings = append(warnings, display.Message("headers: %s is not used, because it follows from the body; remove it", name))
-			}
 		}
 	}
 	return warnings

@@ -26,13 +26,14 @@ import (
 type HTTPRequest struct {
 	call
 	Status   []int           `yaml:"status" examples:"[[200, 404]]" doc:"status codes that mean success; any 2xx by default; undo accepts both"`
-	CA       string          `yaml:"ca" examples:"[/etc/ssl/certs/our-ca.pem]" doc:"a CA bundle on the controller for verifying the server; by default the system's CAs"`
+	CA       string          `yaml:"ca" examples:"[/etc/ssl/certs/our-ca.pem]" doc:"a CA bundle on the controller for verifying the server; by default the system's CAs; with it, url and undo must use https"`
 	Within   schema.Duration `yaml:"within" default:"10s" waits:"1" doc:"timeout for each attempt"`
 	Undo     *call           `yaml:"undo" secret:"true" doc:"the request that undoes this one: url, method, headers and body; a rollback sends it, even if this one failed"`
 	Harmless bool            `yaml:"harmless" doc:"the request needs no undo; see harmless of run-command"`
 
 	LogOutput bool `yaml:"log_output" doc:"print, log and report the response; see log_output of run-command"`
 
+	hasOn     bool // The step names the machine that sends the request.
 	elsewhere bool // not from the controller
 
 	sent   bool // an attempt may have changed something
@@ -61,7 +62,7 @@ type HTTPResponse struct {
 func HTTPRequestSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &HTTPRequest{elsewhere: w.On != "" && w.On != engine.Controller}
+			return &HTTPRequest{hasOn: w.On != "", elsewhere: w.On != "" && w.On != engine.Controller}
 		},
 		Outputs:  HTTPResponse{},
 		Anywhere: true,
@@ -76,7 +77,8 @@ environment (HTTPS_PROXY).
 
 If only another host can reach the server, name that host with on. The request then
 goes through the SSH connection to that host, without a proxy. Without on, an
-address such as 127.0.0.1 is that of the controller.
+address such as 127.0.0.1 is that of the controller. So for a host that is reached
+over SSH, a GET or HEAD to it needs on: ${host.name} or on: controller.
 
 Secret variables are allowed in url, headers, body and undo.
 
@@ -102,6 +104,7 @@ var (
 	_ engine.Undoer      = (*HTTPRequest)(nil)
 	_ engine.Validator   = (*HTTPRequest)(nil)
 	_ contract.Describer = (*HTTPRequest)(nil)
+	_ contract.Refuser   = (*HTTPRequest)(nil)
 )
 
 // Validate implements engine.Validator.
@@ -221,7 +224,7 @@ func (a *HTTPRequest) Describe() (description contract.Description) {
 
 // Repeat implements engine.Repeater.
 func (a *HTTPRequest) Repeat() engine.Repeat {
-	if onlyAsks := a.Method == http.MethodGet || a.Method == http.MethodHead; onlyAsks && a.Undo == nil {
+	if a.onlyAsks() && a.Undo == nil {
 		return engine.RepeatAsks
 	}
 	return engine.RepeatActs

@@ -69,7 +69,7 @@ func TestOutputsAreTrueOrUnknown(t *testing.T) {
 		tooLong = "action: run-command\nwith: {argv: [lines, 200000], harmless: true}"
 		notRun  = "action: run-command\nwith: {argv: [lines, 1], creates: /made}"
 	)
-	get := "action: http-request\nwith:\n  method: GET\n  url: " + server.URL
+	get := "action: http-request\non: controller\nwith:\n  method: GET\n  url: " + server.URL
 	for _, c := range []struct{ step, that, err string }{
 		{long, `len(steps.a.stdout) == 200009`, ""},
 		{tooLong, `steps.a.rc == 0 && steps.a.stderr == ""`, ""},

@@ -92,6 +92,14 @@ type ControllerUser interface {
 	ControllerPaths() []*string
 }
 
+// Refuser is an action with arguments that would run, but not do what they say. Unlike Validate, it is asked before the
+// run even if some arguments depend on other steps. Those are empty then, so it is asked again in its turn.
+// A repair, a resume and a rollback are not refused.
+type Refuser interface {
+	// RefuseArguments returns the error about such arguments. isHostRemote says whether the step's host is reached over SSH.
+	RefuseArguments(isHostRemote bool) error
+}
+
 // Describer is an action with facts that depend on its arguments, or on what it has done. Those that never vary belong
 // in engine.Spec.
 type Describer interface {

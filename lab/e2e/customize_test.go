@@ -112,7 +112,7 @@ plays:
 	succeeds(t, book)
 
 	// The controller has no etcd.
-	require.NoError(t, os.WriteFile(book, []byte(strings.Replace(text, "http-request, on: m1", "http-request", 1)), 0o600))
+	require.NoError(t, os.WriteFile(book, []byte(strings.Replace(text, "http-request, on: m1", "http-request, on: controller", 1)), 0o600))
 	r := play(t, book)
 	require.Equal(t, 1, r.code)
 	require.Contains(t, r.stderr, "GET 127.0.0.1:2381: ")

@@ -23,6 +23,9 @@
   refused: a form must be
 - name: a mapping as XML
   with: {url: "http://HTTP_SERVER", headers: {Content-Type: text/xml}, body: {a: b}}
+  refused: does not fit its Content-Type
+- name: a mapping as a text
+  with: {url: "http://HTTP_SERVER", headers: {Content-Type: text/plain}, body: {a: b}}
   repeats: true
   warns: is sent as JSON
 - name: status
@@ -40,9 +43,14 @@
   with: {url: "https://TLS_SERVER", method: HEAD}
   fails: unknown authority
   then: {with: {url: "https://TLS_SERVER", method: HEAD, ca: ../server-ca.pem}, judge: requested 'HEAD /'}
-- {name: a CA without TLS, with: {url: "http://HTTP_SERVER", ca: ../server-ca.pem}, repeats: true, warns: ca is not used}
+- {name: a CA without TLS, with: {url: "http://HTTP_SERVER", ca: ../server-ca.pem}, refused: would not be encrypted}
+- name: an undo without TLS
+  with: {url: "https://TLS_SERVER", ca: ../server-ca.pem, undo: {url: "http://HTTP_SERVER"}}
+  refused: "undo: the step has ca"
 - {name: a misspelled CA, with: {url: "https://TLS_SERVER", ca: ../server-ca.crt}, refused: 'did you mean "server-ca.pem"?'}
-- {name: a length, with: {url: "http://HTTP_SERVER", headers: {Content-Length: "3"}}, repeats: true, warns: Content-Length is not used}
+- {name: a length, with: {url: "http://HTTP_SERVER", headers: {Content-Length: "3"}}, refused: Content-Length is not used}
+- {name: the right length, with: {url: "http://HTTP_SERVER", headers: {Content-Length: "0"}}, repeats: true, judge: "requested 'Content-Length: 0'"}
+- {name: an encoding, with: {url: "http://HTTP_SERVER", headers: {Transfer-Encoding: gzip}}, refused: Transfer-Encoding is not used}
 - {name: no answer, with: {url: "http://HTTP_SERVER/silent", within: 100ms}, fails: no response within 100ms}
 - {name: no time, with: {url: "http://HTTP_SERVER", within: 0}, refused: give up at once}
 - {name: no such status, with: {url: "http://HTTP_SERVER", status: [2]}, refused: from 100 to 599}
