@@ -83,7 +83,7 @@ const (
 	StepWaiting Kind = "step-waiting"
 
 	// StepRetry says, also in Message, that the step will be tried again. If the attempt has failed, Error says why,
-	// and Until is when the next one begins. CutOff and Lost are as in [StepFailed].
+	// and Until is when the next one begins. CutOff and Lost are as in [StepFailed], and Void is as at the end of a step.
 	StepRetry Kind = "step-retry"
 
 	// CommandRun says that the command in Argv has run for Millis, with the exit status in Code and perhaps an Error.
@@ -244,7 +244,7 @@ type Event struct {
 	Until     time.Time      `json:"until,omitzero"`      // See StepWaiting, StepRetry, ConnectionLost and the end of a step.
 	Disabled  bool           `json:"disabled,omitempty"`  // See StepSkipped.
 	Due       time.Time      `json:"due,omitzero"`        // See the end of a step.
-	Void      bool           `json:"void,omitempty"`      // See the end of a step.
+	Void      bool           `json:"void,omitempty"`      // See the end of a step, and StepRetry.
 	Tolerated bool           `json:"tolerated,omitempty"` // See StepFailed, HostUnreachable and the events of a revert.
 	Stands    bool           `json:"stands,omitempty"`    // See the events of a step.
 	CutOff    bool           `json:"cut_off,omitempty"`   // See StepFailed, StepRetry and RevertFailed.

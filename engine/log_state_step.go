@@ -107,6 +107,9 @@ func (op *loggedOperation) workOnStep(s *loggedStep, e Event) {
 		if op.sawApplyEnd(s, e) {
 			s.uncertain, s.mayBeRunning = false, false
 		}
+		if e.Void {
+			op.endChange(s, e)
+		}
 	case FileWritten:
 		s.addWrittenFile(e)
 	}

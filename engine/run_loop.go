@@ -178,7 +178,7 @@ func (s *stepRun) logIntent(ctx context.Context, changes []Change) error {
 func (s *stepRun) markApplied(a Applier) {
 	if known := s.applied(); known == nil {
 		s.h.applied = append(s.h.applied, &appliedStep{step: s.step, action: a, intent: s.intent})
-	} else if known.action == nil {
+	} else if known.action == nil || s.step.spec.effect(known.action) == Waits { // The earlier tries have left nothing to undo.
 		known.action, known.intent = a, s.intent
 	}
 	s.applied().order = s.applies.Add(1)
@@ -204,10 +204,10 @@ func (s *stepRun) wasApplied() bool {
 }
 
 // appliedHarmlessly reports whether Apply was called, but has changed nothing that has to be undone: the
-// step is harmless, or its command could not be started.
+// step is harmless, its command could not be started, or its request was refused. The same must hold for earlier attempts.
 func (s *stepRun) appliedHarmlessly() bool {
 	a := s.applied()
-	return a != nil && s.step.spec.effect(a.action) == Waits
+	return a != nil && s.step.spec.effect(a.action) == Waits && len(s.earlier.applied) == 0
 }
 
 // describe lists changes briefly.

@@ -82,6 +82,7 @@ func (s *stepRun) waitForRetry(ctx context.Context, delay float64, failure error
 		Attempt: s.attempt,
 		Error:   failure.Error(),
 		CutOff:  ctx.Err() != nil,
+		Void:    s.bound().effect == Changes && s.appliedHarmlessly(), // The run may be killed while it waits.
 		Until:   s.Now().Add(wait).UTC(),
 		Message: fmt.Sprintf("attempt %d of %d failed, next in %s", s.attempt, retry.Attempts, wait.Round(time.Millisecond)),
 	})

@@ -28,7 +28,7 @@ type HTTPRequest struct {
 	Status   []int           `yaml:"status" examples:"[[200, 404]]" doc:"status codes that mean success; any 2xx by default; undo accepts both"`
 	CA       string          `yaml:"ca" examples:"[/etc/ssl/certs/our-ca.pem]" doc:"a CA bundle on the controller for verifying the server; by default the system's CAs; with it, url and undo must use https"`
 	Within   schema.Duration `yaml:"within" default:"10s" waits:"1" doc:"timeout for each attempt"`
-	Undo     *call           `yaml:"undo" secret:"true" doc:"the request that undoes this one: url, method, headers and body; a rollback sends it, even if this one failed"`
+	Undo     *call           `yaml:"undo" secret:"true" doc:"the request that undoes this one: url, method, headers and body; a rollback sends it even if this one failed, unless the server refused every attempt with a 4xx"`
 	Harmless bool            `yaml:"harmless" doc:"the request needs no undo; see harmless of run-command"`
 
 	LogOutput bool `yaml:"log_output" doc:"print, log and report the response; see log_output of run-command"`
@@ -36,10 +36,10 @@ type HTTPRequest struct {
 	hasOn     bool // The step names the machine that sends the request.
 	elsewhere bool // not from the controller
 
-	sent   bool // an attempt may have changed something
-	unsent bool // every attempt has failed before the server got the request
-	result *HTTPResponse
-	answer string // the body of the last response, whatever its status
+	wasTried     bool // Apply was called.
+	mayHaveActed bool // The server has got an attempt, and has not refused it with a 4xx.
+	result       *HTTPResponse
+	answer       string // the body of the last response, whatever its status
 
 	unknown map[string]language.Unknown // the outputs in result that are missing or truncated
 }
@@ -198,8 +198,10 @@ func (a *HTTPRequest) roots() (*x509.CertPool, error) {
 func (a *HTTPRequest) Apply(ctx context.Context, h engine.Host) error {
 	resp, err := a.send(ctx, h, a.call)
 	a.answer = shown(string(resp.Body))
-	a.sent = a.sent || resp.Sent
-	a.unsent = !a.sent
+	a.wasTried = true
+	if resp.Sent && resp.Status/100 != 4 { // A 4xx says that nothing was done, even if the argument status accepts it.
+		a.mayHaveActed = true
+	}
 	if err != nil {
 		return err
 	}
@@ -233,7 +235,7 @@ func (a *HTTPRequest) Repeat() engine.Repeat {
 // Rollback implements engine.Undoer.
 func (a *HTTPRequest) Rollback() engine.Rollback {
 	switch {
-	case a.Harmless, a.unsent, a.Repeat() == engine.RepeatAsks:
+	case a.Harmless, a.wasTried && !a.mayHaveActed, a.Repeat() == engine.RepeatAsks:
 		return engine.NothingToRevert
 	case a.Undo != nil:
 		return engine.Reverted
