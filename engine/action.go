@@ -175,6 +175,7 @@ type (
 	startChecker = contract.StartChecker[Probe, Host, Change] // It tells whether a process would start again.
 	stateKeeper  = contract.StateKeeper[Probe]                // Its rollback needs the state from before the run.
 	noteTaker    = contract.NoteTaker[Host]                   // It keeps notes on the host for later runs.
+	concluder    = contract.Concluder[Host]                   // It has to know whether its step has succeeded.
 	rechecker    = contract.Rechecker[Result, Finding]        // It tells what a repeated check could not see.
 	refuser      = contract.Refuser                           // It refuses arguments that would not hold.
 	describer    = contract.Describer                         // It has facts that depend on its arguments.

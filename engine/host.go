@@ -192,6 +192,10 @@ type Command struct {
 	// when Exec returns, and so are the directories that it has made for them. The same goes for Stdout.
 	Flush []string
 
+	// Creates is a pattern for the files that the command makes, or "". Before the command starts, the host notes
+	// that they are unfinished; see [contract.Leftovers].
+	Creates string
+
 	// Confined is set for a command from a document, whose paths are those of the host. A master of the sandbox
 	// runs it inside its root directory. Where the kernel forbids that, it only runs queries and emulated programs.
 	Confined bool

@@ -31,12 +31,15 @@ func (s *stepRun) skipAsDone(ctx context.Context) {
 }
 
 // markDone ends a command without running it, because the user says that it has had its effect.
-func (s *stepRun) markDone() {
+func (s *stepRun) markDone(ctx context.Context) {
 	const reason = "done by the run that this one resumes, as --done says"
 	logged, _ := s.firstResult().outputs.(map[string]any)
 	if s.plan.Run.Plan {
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: reason}, Result{})
 	} else {
+		if action, err := s.newAction(); err == nil {
+			s.conclude(ctx, action, true)
+		}
 		s.end(StatusChanged, Event{Kind: StepChanged, Message: reason, Outputs: logged}, Result{})
 	}
 	result := &stepResult{status: StatusChanged}

@@ -119,7 +119,7 @@ func (s *stepRun) skipIfNotToRun(ctx context.Context) bool {
 	case s.earlier.verdict == resume.Skip:
 		s.skipAsDone(ctx)
 	case s.earlier.verdict == resume.MarkDone:
-		s.markDone()
+		s.markDone(ctx)
 	case s.step.Off != "":
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: disabledPrefix + s.step.Off, Disabled: true}, Result{})
 	case reason != "" && s.h.isHeldBack:

@@ -32,6 +32,7 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 				action = s.actionForNextTry(action)
 			}
 		}
+		s.conclude(ctx, s.action, err == nil)
 		if err == nil {
 			s.succeed(ctx, applied, res)
 			return
@@ -48,6 +49,13 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 		}
 		s.forgetAllHosts() // The next try hopes that something has changed.
 		delay = min(delay*retry.Backoff, maxDelay)
+	}
+}
+
+// conclude tells an action how a try has ended, if it has to know.
+func (s *stepRun) conclude(ctx context.Context, action Action, hasSucceeded bool) {
+	if c, ok := action.(concluder); ok {
+		c.Conclude(ctx, s.recorder(), hasSucceeded)
 	}
 }
 

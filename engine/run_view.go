@@ -49,6 +49,11 @@ func (v stepView) SudoUser() string {
 	return ""
 }
 
+func (v stepView) Leftovers() contract.Leftovers {
+	notes, _ := v.s.machine().conn.(contract.Leftovers)
+	return notes
+}
+
 func (v stepView) Variable(name string) any {
 	if !v.s.plan.Reads(name) {
 		return nil

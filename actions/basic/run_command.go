@@ -24,7 +24,7 @@ type RunCommand struct {
 	Argv        []string `yaml:"argv" subject:"true" command:"true" required:"true" examples:"[[systemctl, stop, haproxy]]" doc:"the program and its arguments, run without a shell"`
 	Env         []string `yaml:"env" examples:"[[LANG=C]]" doc:"additional environment variables, NAME=value"`
 	Stdin       string   `yaml:"stdin" secret:"true" examples:"[\"${vars.chat_token}\"]" doc:"standard input; never logged, so use it for secret variables"`
-	Creates     string   `yaml:"creates" examples:"[/etc/haproxy/client.pem]" doc:"a path that the command creates; if it exists before the first attempt, the command is not run"`
+	Creates     string   `yaml:"creates" examples:"[/etc/haproxy/client.pem]" doc:"a path that the command creates; if it exists, the command is not run, unless the path is still as a failed or killed command has left it"`
 	ReadOnly    bool     `yaml:"read_only" doc:"treat the command as a query that changes nothing"`
 	ChangedWhen string   `yaml:"changed_when" default:"true" doc:"an expression with rc, stdout and stderr: whether the command changed something; with read_only, whether the step counts as changed for others, which by default it does not"`
 	LogOutput   bool     `yaml:"log_output" doc:"the output is not secret: it is printed, logged and reported, and available to a resumed run"`
@@ -41,6 +41,8 @@ type RunCommand struct {
 
 	isCleanup bool // see engine.Workspace
 	hasFailed bool // An attempt has not succeeded, so the path in Creates may be what it has left.
+	hasEnded  bool // The latest attempt has seen the command end.
+	hasNoNote bool // The machine is known to have no note about the path in Creates.
 
 	warnings []string // The first Check finds them.
 }
@@ -99,6 +101,7 @@ var (
 	_ engine.Repeater                  = (*RunCommand)(nil)
 	_ engine.Undoer                    = (*RunCommand)(nil)
 	_ engine.Validator                 = (*RunCommand)(nil)
+	_ contract.Concluder[engine.Host]  = (*RunCommand)(nil)
 	_ contract.Describer               = (*RunCommand)(nil)
 	_ contract.Rehearser[engine.Probe] = (*RunCommand)(nil)
 )
@@ -176,34 +179,37 @@ func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	}
 	// A command that has failed or was killed may have left an incomplete file.
 	mustRunAgain := !a.ran && (a.hasFailed || inrun.Of(p).WasApplied())
+	change := engine.Change{Subject: a.command().String(), To: "run"}
 	if a.Creates != "" && !mustRunAgain {
-		files, err := p.ReadFiles(ctx, a.Creates)
-		if err != nil {
+		exists, isUnfinished, err := a.findCreated(ctx, p)
+		switch {
+		case err != nil:
 			return engine.Result{}, err
-		}
-		if len(files) > 0 && !a.ran {
-			return engine.Result{Outputs: a.result, Unknown: notRunOutputs(a.step), Public: true}, nil
-		}
-		if len(files) == 0 && a.ran {
+		case a.ran && !exists:
 			return engine.Result{}, fmt.Errorf("%s: the command ran, but did not create %s", a.command(), a.Creates)
+		case isUnfinished:
+			change.Why = display.Message("an earlier run has not finished %s", a.Creates)
+		case exists && !a.ran:
+			return engine.Result{Outputs: a.result, Unknown: notRunOutputs(a.step), Public: true}, nil
 		}
 	}
 	if a.ran {
 		return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput(), Unchanged: !a.result.Changed, Warnings: a.warnings}, nil
 	}
 	a.warnings = a.warnOfUndo(ctx, p)
-	return engine.Result{Changes: []engine.Change{{Subject: a.command().String(), To: "run"}}, Warnings: a.warnings}, nil
+	return engine.Result{Changes: []engine.Change{change}, Warnings: a.warnings}, nil
 }
 
 // Apply implements engine.Applier.
 func (a *RunCommand) Apply(ctx context.Context, h engine.Host) error {
+	a.hasNoNote = false
 	err := a.run(contract.WithOnce(ctx, contract.Once{NeedsOutput: a.judgesOutput()}), h.Exec)
 	exit, ok := errors.AsType[*engine.ExitError](err)
 	a.started = a.started || !ok || !exit.NotStarted
 	a.absent = !a.started
 	if err != nil {
 		a.hasFailed = true
-		return a.withLeftover(ctx, h, err)
+		return err
 	}
 	a.ran = true
 	return nil
@@ -218,24 +224,6 @@ func (a *RunCommand) judgesOutput() bool {
 		_, err := language.CompileProgram(text, expr.Env(map[string]any{"rc": 0}))
 		return err != nil
 	})
-}
-
-// withLeftover adds to the error of the command that it has left the path in Creates. A new run cannot tell that
-// from the work of a command that has succeeded.
-func (a *RunCommand) withLeftover(ctx context.Context, p engine.Probe, failure error) error {
-	if a.Creates == "" {
-		return failure
-	}
-	files, err := p.ReadFiles(ctx, a.Creates)
-	if err != nil { // The step has timed out or was cancelled, or the host is gone.
-		return display.Errorf("%w; if it has left %s, remove that before a new run, which would skip the command",
-			failure, a.Creates)
-	}
-	if len(files) == 0 {
-		return failure
-	}
-	return display.Errorf("%w; it has left %s; remove that before a new run, which would skip the command",
-		failure, a.Creates)
 }
 
 // Repeat implements engine.Repeater.
@@ -260,19 +248,22 @@ func (a *RunCommand) Rollback() engine.Rollback {
 // Revert implements engine.Reverter.
 func (a *RunCommand) Revert(ctx context.Context, h engine.Host) error {
 	undo := a.command()
-	undo.Argv = a.Undo
-	_, err := h.Exec(contract.WithOnce(ctx, contract.Once{}), undo)
-	return err
+	undo.Argv, undo.Creates = a.Undo, ""
+	return a.keepingUnfinished(ctx, h, func() error {
+		_, err := h.Exec(contract.WithOnce(ctx, contract.Once{}), undo)
+		return err
+	})
 }
 
 func (a *RunCommand) command() engine.Command {
-	return engine.Command{Argv: a.Argv, Env: a.Env, Stdin: []byte(a.Stdin), Confined: true}
+	return engine.Command{Argv: a.Argv, Env: a.Env, Stdin: []byte(a.Stdin), Creates: a.Creates, Confined: true}
 }
 
 func (a *RunCommand) run(ctx context.Context, exec func(context.Context, engine.Command) (engine.Output, error)) error {
 	out, err := exec(ctx, a.command())
 	var exit *engine.ExitError
-	if err != nil && !errors.As(err, &exit) {
+	a.hasEnded = err == nil || errors.As(err, &exit)
+	if !a.hasEnded {
 		cutOff := language.Unknown{Reason: display.Message("the command did not come to its end")}
 		a.unknown = map[string]language.Unknown{"rc": cutOff, "stdout": cutOff, "stderr": cutOff}
 		a.result = CommandResult{Stdout: keep("stdout", out.Stdout, a.unknown), Stderr: keep("stderr", out.Stderr, a.unknown)} // See Describe.

@@ -102,7 +102,7 @@ func (h *Host) startFirstShell(ctx context.Context, expect func(p engine.Probe, 
 		h.shells.reset()
 		return lastLine(reason), false
 	}
-	h.identity = hello.identity
+	h.identity, h.isRoot = hello.identity, hello.root
 	if len(commands) == 0 {
 		h.shells.release(s)
 		return "", true

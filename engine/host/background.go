@@ -31,7 +31,7 @@ func (h *Host) runWrapped(ctx context.Context, words []string, stdin input, p pr
 	p.stdout, p.stderr, p.exited = stdout, stderr, exited
 	p.keepStdinOpen = true
 	once, _ := contract.OnceOf(ctx)
-	call := h.wrap(words, stdin.size, word, once.ID)
+	call := h.wrap(words, stdin.size, word, once.ID, stdin.note)
 	call.isHidden = stdin.isOfPlaybook
 	return h.open(ctx, call, p)
 }

@@ -192,7 +192,7 @@ func (h *Host) becomeRoot(ctx context.Context, opt SSHOptions) error {
 	if err != nil {
 		return failedAt(StageLogin, err)
 	}
-	h.identity = hello.identity
+	h.identity, h.isRoot = hello.identity, hello.root
 	if opt.Sudo.appliesTo(hello.root) {
 		if h.sudo, err = probeSudo(ctx, h, opt.Sudo, refusal, opt.SudoPassword); err != nil {
 			return failedAt(StageSudo, err)

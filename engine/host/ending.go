@@ -31,8 +31,8 @@ const markName = "CERTBOOK_COMMAND"
 const survivorMark = "\x01certbook-left "
 
 // endLocal ends a program on this machine that runs without the wrapper.
-func endLocal(mark string, group int, stderr io.Writer) error {
-	end := exec.Command("sh", "-c", endScript, "sh", strconv.Itoa(group))
+func endLocal(mark string, group int, note string, stderr io.Writer) error {
+	end := exec.Command("sh", "-c", endScript, "sh", strconv.Itoa(group), note)
 	end.Stderr, end.Env = stderr, append(environment(), "mark="+mark)
 	end.SysProcAttr = system.OwnGroup(false)
 	return end.Run()

@@ -32,6 +32,7 @@ type Host struct {
 	env       []string // environment of every command
 	direct    bool     // the transport starts programs itself, without the wrapper
 	sudo      *sudo    // nil: run as the login user
+	isRoot    bool     // The login user is root.
 	actAs     string   // run programs with the rights of this user only; see userHost
 	timeout   time.Duration
 
@@ -196,7 +197,15 @@ func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.O
 		program = "sh"
 		argv = append([]string{"sh", "-c", redirectScript, "sh", h.Path(c.Stdout)}, argv...)
 	}
-	out, err := h.run(ctx, h.withFlush(c, argv), c.Env, h.commandInput(c), engine.MaxOutput, how)
+	in := h.commandInput(c)
+	var noteErr error // It does not stop the command, which may be about to free the disk.
+	if c.Creates != "" {
+		in.note, noteErr = h.beginNote(ctx, c.Creates)
+	}
+	out, err := h.run(ctx, h.withFlush(c, argv), c.Env, in, engine.MaxOutput, how)
+	if noteErr != nil && out.Code != 0 {
+		engine.Warn(ctx, display.Message("if the command has left %s, remove that before a new run, because its failure could not be noted: %v", c.Creates, noteErr))
+	}
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", c, withLastOutput(err, c, out))
 	}

@@ -70,7 +70,7 @@ func TestABuiltinRunsButSeesNoFunctionOfTheScripts(t *testing.T) {
 }
 
 func TestAVariableThatTheShellReservesIsNamed(t *testing.T) {
-	cmd := exec.Command("sh", "-c", "readonly OWN=0\n"+wrapScript, "sh", "", "", "0", "", "", "")
+	cmd := exec.Command("sh", "-c", "readonly OWN=0\n"+wrapScript, "sh", "", "", "0", "", "", "", "")
 	cmd.Args = append(cmd.Args, startProgram([]string{"echo", "ran"}, []string{"OWN=1"})...)
 	cmd.SysProcAttr = system.OwnGroup(false)
 	_, err := cmd.StdinPipe()

@@ -53,6 +53,7 @@ func Local(ctx context.Context, opt LocalOptions) (*Host, error) {
 	}
 	h := &Host{name: "localhost", timeout: cmp.Or(opt.CommandTimeout, schema.DefaultCommandTimeout)}
 	h.isRunning = opt.IsRunning
+	h.isRoot = os.Geteuid() == 0
 	closeInheritedFiles()
 	t := &local{path: os.Getenv("PATH") + ":" + extraPath}
 	if opt.Root != "" && opt.Root != "/" {
@@ -68,7 +69,7 @@ func Local(ctx context.Context, opt LocalOptions) (*Host, error) {
 	}
 	h.transport = t
 	h.env = append(h.env, "LC_ALL=C", "LANG=C", "PATH="+t.path)
-	isRootAlready := opt.Sudo == SudoAuto && os.Geteuid() == 0
+	isRootAlready := opt.Sudo == SudoAuto && h.isRoot
 	if opt.Sudo == SudoNever || isRootAlready {
 		h.direct = true
 		return h, nil
@@ -170,11 +171,11 @@ func (l *local) run(ctx context.Context, p process) (int, error) {
 	})
 	defer stopWatching()
 	if p.commandList != "" {
-		exited := listLocalCommand(p.commandList, p.mark, identifyProcess(cmd.Process.Pid))
+		exited := listLocalCommand(p.commandList, p.mark, identifyProcess(cmd.Process.Pid), p.note)
 		defer exited()
 	}
 	if p.endsWithCertbook {
-		release := endWithCertbook(p.mark, identifyProcess(cmd.Process.Pid))
+		release := endWithCertbook(p.mark, identifyProcess(cmd.Process.Pid), p.note)
 		defer release()
 	}
 	if p.feed == nil {
@@ -202,7 +203,7 @@ func (l *local) command(ctx context.Context, name string, p process) *exec.Cmd {
 	cmd.Cancel = func() error { return system.SignalGroup(cmd.Process, syscall.SIGTERM) }
 	if p.mark != "" {
 		cmd.Env = append(cmd.Env, markName+"="+p.mark)
-		cmd.Cancel = func() error { return endLocal(p.mark, cmd.Process.Pid, p.stderr) }
+		cmd.Cancel = func() error { return endLocal(p.mark, cmd.Process.Pid, p.note, p.stderr) }
 	}
 	cmd.WaitDelay = grace
 	return cmd

@@ -20,6 +20,8 @@ import (
 //	code ID CODE          has the exit code of a command that must run only once (contract.Once).
 //	cut ID                says that the connection of such a command has closed, which may make it fail.
 //
+// The lines start and local end with the path of the command's note, if it has one (leftovers.go).
+//
 // lock.sh ends the unfinished commands when somebody takes the lock. It then removes the list, and the wrapper starts no
 // command whose list is gone. Missing heartbeats end no command, because that command may be about to restore the network.
 
@@ -51,12 +53,12 @@ func (h *Host) commandList() string {
 }
 
 // listLocalCommand lists a command that has no wrapper to do so. The caller calls exited when it has ended.
-func listLocalCommand(file, mark, process string) (exited func()) {
+func listLocalCommand(file, mark, process, note string) (exited func()) {
 	list, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil { // The lock has ended.
 		return func() {}
 	}
-	fmt.Fprintln(list, "local", mark, process)
+	fmt.Fprintln(list, "local", mark, process, note)
 	return func() {
 		fmt.Fprintln(list, "exit", mark)
 		list.Close()

@@ -60,7 +60,7 @@ func TestMissingHeartbeatsEndNoCommand(t *testing.T) {
 	require.NoError(t, lock.Start())
 	_, err = out.Read(make([]byte, 1))
 	require.NoError(t, err)
-	defer listLocalCommand(dir+"/commands-1", t.Name(), process)()
+	defer listLocalCommand(dir+"/commands-1", t.Name(), process, "")()
 	require.Error(t, lock.Wait())
 	require.False(t, wasEnded())
 }
@@ -68,7 +68,7 @@ func TestMissingHeartbeatsEndNoCommand(t *testing.T) {
 func TestARefusedTakeoverEndsNoCommand(t *testing.T) {
 	h, first := lockedByR1(t, nil)
 	process, wasEnded := markedProcess(t)
-	defer listLocalCommand(first.commandList, t.Name(), process)()
+	defer listLocalCommand(first.commandList, t.Name(), process, "")()
 	first.stop()
 	_, err := h.Lock(t.Context(), holderOf("r2"), func(engine.Lock) error { return errors.New("no") })
 	require.EqualError(t, err, "no")
@@ -79,7 +79,7 @@ func TestTheDaemonOfASuspendedRunStays(t *testing.T) {
 	h, first := lockedByR1(t, nil)
 	_, wasEnded := markedProcess(t)
 	const hasExited = "999999999/1"
-	defer listLocalCommand(first.commandList, t.Name(), hasExited)()
+	defer listLocalCommand(first.commandList, t.Name(), hasExited, "")()
 	first.stop()
 	takenBy(t, h, "r2")
 	require.False(t, wasEnded())

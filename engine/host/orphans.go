@@ -27,7 +27,7 @@ var orphanWatcher = sync.OnceValue(func() io.Writer {
 })
 
 // endWithCertbook tells the watcher of a program that has started. The caller calls release when it has ended.
-func endWithCertbook(mark, process string) (release func()) {
-	fmt.Fprintln(orphanWatcher(), mark, process)
+func endWithCertbook(mark, process, note string) (release func()) {
+	fmt.Fprintln(orphanWatcher(), mark, process, note)
 	return func() { fmt.Fprintln(orphanWatcher(), mark) }
 }

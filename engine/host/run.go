@@ -21,7 +21,8 @@ type input struct {
 
 	isOfPlaybook bool // A playbook names the program, so it may look at other processes, or leave one in the background.
 
-	dir string // See [engine.Command].Dir.
+	dir  string // See [engine.Command].Dir.
+	note string // This file gets the end of the program, unless it is ""; see leftovers.go.
 }
 
 // contentOf returns the content of a file as input. Any file may be a key, in any format.
@@ -106,7 +107,7 @@ func (h *Host) shellLine(argv, env []string, how effect) string {
 	if how == reads && len(env) == 0 {
 		return "watch_input; " + quote(scriptWords(argv)) + " </dev/null"
 	}
-	return "(" + h.wrap(startProgram(argv, env), 0, "", "").commands() + ")" // A subshell has no command line of its own.
+	return "(" + h.wrap(startProgram(argv, env), 0, "", "", "").commands() + ")" // A subshell has no command line of its own.
 }
 
 // capture receives the output of one program.
@@ -161,6 +162,7 @@ func (h *Host) inSession(ctx context.Context, argv, env []string, stdin input, s
 			p.mark = rand.Text()
 			p.endsWithCertbook = stdin.isOfPlaybook
 			p.commandList = h.commandList()
+			p.note = stdin.note
 		}
 		return h.transport.run(ctx, p)
 	}

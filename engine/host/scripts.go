@@ -44,4 +44,5 @@ var (
 	keepScript   = script.Read(scripts, "keep.sh")
 
 	flushAfterScript = script.Read(scripts, "flush-after.sh")
+	noteScript       = script.Read(scripts, "note.sh")
 )

@@ -61,6 +61,11 @@ func TestEachShell(t *testing.T) {
 				opt.User, opt.Sudo = user, host.SudoAuto
 				requireCommandsEndWithTheirLock(t, dialled(t, opt), dialled(t, opt))
 			})
+			t.Run("what a command has left", func(t *testing.T) {
+				opt := s.Options()
+				opt.User, opt.Sudo = user, host.SudoAuto
+				requireNotesTellLeftovers(t, dialled(t, opt), scratch(t))
+			})
 			t.Run("a script in the environment", func(t *testing.T) {
 				cmd := exec.Command(sh.Dir+"/sh", "-c", script.Read(pkg, "from-environment.sh"))
 				cmd.Env = append(os.Environ(), "script=exit 7")

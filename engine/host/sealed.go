@@ -64,7 +64,7 @@ func (h *Host) inSealedSession(ctx context.Context, argv, env []string, stdin in
 		}
 		return nil
 	}
-	sealed := input{size: int64(len(sealedFirstLine)) + stdin.size, isOfPlaybook: stdin.isOfPlaybook}
+	sealed := input{size: int64(len(sealedFirstLine)) + stdin.size, isOfPlaybook: stdin.isOfPlaybook, note: stdin.note}
 	code, err := h.runWrapped(ctx, words, sealed, p)
 	if err != nil || code != 0 { // The script has not run, or has failed itself.
 		return code, err

@@ -39,6 +39,7 @@ type process struct {
 	stderr        io.Writer
 
 	commandList      string // A program with a mark is entered in this list, unless it is ""; see lock_commands.go.
+	note             string // This file gets the end of a program with a mark, unless it is ""; see leftovers.go.
 	endsWithCertbook bool   // The program has a mark, and must not outlive this process; see orphans.go.
 
 	exited <-chan struct{} // It is closed when the program has exited, and may be nil; see background.go.

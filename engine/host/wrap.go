@@ -22,9 +22,9 @@ func readyArg(printsReady bool) string {
 }
 
 // wrap returns the call of wrapScript that runs the words of startProgram. Without an exitWord, that prints no markers.
-// Without an id, the host does not keep the exit code.
-func (h *Host) wrap(words []string, stdinSize int64, exitWord, id string) scriptCall {
-	args := []string{exitWord, strconv.FormatInt(stdinSize, 10), h.actAs, h.commandList(), id}
+// Without an id, the host does not keep the exit code. note may be "" too.
+func (h *Host) wrap(words []string, stdinSize int64, exitWord, id, note string) scriptCall {
+	args := []string{exitWord, strconv.FormatInt(stdinSize, 10), h.actAs, h.commandList(), id, note}
 	return scriptCall{text: wrapScript, args: append(args, words...)}
 }
 

@@ -71,6 +71,12 @@ type NoteTaker[Host any] interface {
 	TakeNotes(ctx context.Context, h Host)
 }
 
+// Concluder is an action that has to know whether its step has succeeded. That also depends on until, and on --done.
+type Concluder[Host any] interface {
+	// Conclude is called after each try of a run. With --done, it is called without a Check.
+	Conclude(ctx context.Context, h Host, hasSucceeded bool)
+}
+
 // Rechecker is an action whose repeated Check (recheck.go) can succeed without seeing everything. A component that is
 // down uses no old certificate, for example, but its problem was not fixed.
 type Rechecker[Result, Finding any] interface {

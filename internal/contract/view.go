@@ -28,6 +28,9 @@ type View[Probe, Action, Change any] interface {
 	// it returns "".
 	SudoUser() string
 
+	// Leftovers returns the notes of the machine on which the step runs, or nil if that keeps none.
+	Leftovers() Leftovers
+
 	// Variable returns the value that a variable has for the probe's host. It is nil if the playbook does not read it.
 	Variable(name string) any
 
@@ -142,6 +145,9 @@ func (Outside[_, _, _]) Entry() (string, []string) { return "", nil }
 
 // SudoUser implements [View].
 func (Outside[_, _, _]) SudoUser() string { return "" }
+
+// Leftovers implements [View].
+func (Outside[_, _, _]) Leftovers() Leftovers { return nil }
 
 // Variable implements [View].
 func (Outside[_, _, _]) Variable(string) any { return nil }

@@ -3,28 +3,29 @@
 # shellcheck disable=SC2046,SC2086 # split lists of processes
 . ./end.sh
 
-# Ends one command: end_command KIND MARK PROCESS. If its process is gone, the command may be being ended already, and
+# Ends one command: end_command KIND MARK PROCESS NOTE. If its process is gone, the command may be being ended already, and
 # gets the time for that. The number of its process group may belong to other processes by then.
 end_command() {
-	group=
+	group= note=
 	if [ -n "$(living "$3")" ]; then
+		note=$4 # If the command had ended earlier, somebody may have changed its files since.
 		group=$(sed 's/^.*) . [0-9]* //; s/ .*//' "/proc/${3%/*}/stat")
 	else
 		await 5 $(family "$2")
 		[ "$1" != local ] || return 0 # The command has exited while its run was suspended.
 	fi
 	[ "${group:-0}" -gt 1 ] || group=
-	end "$2" "$group"
+	end "$2" "$group" "$note"
 }
 
 # Ends the unfinished commands in a list, and prints the processes that are left.
 end_listed() {
 	awk '
-		($1 == "start" || $1 == "local") && NF == 3 { unfinished[$2] = $0 }
+		($1 == "start" || $1 == "local") && NF >= 3 { unfinished[$2] = $0 }
 		$1 == "exit" { delete unfinished[$2] }
 		END { for (mark in unfinished) print unfinished[mark] }
-	' <"$1" | while read -r kind mark process; do
-		end_command "$kind" "$mark" "$process" 4>&1 &
+	' <"$1" | while read -r kind mark process note; do
+		end_command "$kind" "$mark" "$process" "$note" 4>&1 &
 	done
 } 2>/dev/null
 

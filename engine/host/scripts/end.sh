@@ -2,6 +2,7 @@
 # Functions that end a command and everything that it has started: with SIGTERM, and with
 # SIGKILL a little before grace (transport.go) is over.
 # shellcheck disable=SC2046,SC2086 # split lists of processes
+. ./note-functions.sh
 # Parents come first: a shell that outlives its child would go on with its next command.
 family() { # MARK, prints NUMBER/START of each process
 	{
@@ -47,7 +48,7 @@ await() { # SECONDS NUMBER/START...
 		read -r now _ </proc/uptime
 	done
 }
-end() { # MARK GROUP, one of which may be empty
+end() { # MARK GROUP [NOTE]; MARK or GROUP may be empty
 	if [ -z "$1" ]; then
 		kill -s TERM -- "-$2"
 		sleep 4 4>&-
@@ -63,5 +64,6 @@ end() { # MARK GROUP, one of which may be empty
 	for left in $(living $all | tr ' ' '\n' | sort -u); do
 		read -r _ name <"/proc/$left/status" && printf '\001certbook-left %s (%s)\n' "$name" "$left" >&4
 	done
+	note_left "${3:-}" # The caller may be in the group.
 	[ -z "$2" ] || kill -s KILL -- "-$2"
 }

@@ -41,6 +41,7 @@ is_program() {
 forget_functions() {
 	unset -f await cipher derive die end enter export_variables family forget_functions identify is_in_path is_program
 	unset -f living nested print_key refuse relayed run script start_program watch_input
+	unset -f fingerprint list_entries note_left with_created
 }
 
 # export_variables NAME=VALUE... --

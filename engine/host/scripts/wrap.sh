@@ -1,13 +1,14 @@
 #!/bin/sh
 # Runs a program with an environment and SIZE bytes of standard input.
 #
-#	wrap.sh SAY EXIT-WORD SIZE USER LIST ID [nested SCRIPT ARGUMENT...] start_program NAME=VALUE... -- PROGRAM ARGUMENT...
+#	wrap.sh SAY EXIT-WORD SIZE USER LIST ID NOTE [nested SCRIPT ARGUMENT...] start_program NAME=VALUE... -- PROGRAM ARGUMENT...
 #
 # It keeps watching standard input, which ends if the connection is lost or the other side closes
 # it, and then ends the program. After printing that it is running (SAY, ready.sh) it waits for the
 # word go, so that a command that was cancelled by then never starts. After the program has exited, it
 # prints EXIT-WORD as a marker; see background.go. If LIST is not empty, the program is entered in that file;
-# see lock_commands.go. If ID is not empty either, so is its exit code.
+# see lock_commands.go. If ID is not empty either, so is its exit code. If NOTE is not empty, that file gets the end of
+# the program; see leftovers.go.
 #
 # The left side of the pipe is the watcher. It prints its process ID, so that the right side can end
 # it with SIGPIPE, the only signal that no shell reports. If PROGRAM runs as a user (USER), the
@@ -24,14 +25,15 @@ $1"
 )
 
 [ -z "$1" ] || read -r _ || exit 125
-exit_word=$2 n=$3 user=$4 certbook_list=$5 certbook_once=$6 mark=
+exit_word=$2 n=$3 user=$4 certbook_list=$5 certbook_once=$6 certbook_note=$7 mark=
 read -r certbook_id </proc/sys/kernel/random/uuid
 [ -n "$user" ] || mark=$certbook_id
-shift 6
+shift 7
+if [ "$n" = 0 ]; then has_input=; else has_input=1; fi
 enter() { [ ! -e "$certbook_list" ] || printf '%s\n' "$*" >>"$certbook_list"; } 2>/dev/null
 if [ -n "$certbook_list" ]; then
 	identify
-	enter start "$certbook_id" "$self"
+	enter start "$certbook_id" "$self" "$certbook_note"
 	[ -e "$certbook_list" ] || exit 143 # The lock has ended, which would have ended the program.
 fi
 . ./environment.sh
@@ -47,7 +49,7 @@ exec 3<&0
 	exec 4>&2 >/dev/null 2>&1
 	read -r _ <&3
 	[ -z "$certbook_once" ] || enter cut "$certbook_once"
-	if [ "$group" -gt 1 ]; then end "$mark" "$group"; fi
+	if [ "$group" -gt 1 ]; then end "$mark" "$group" "$certbook_note"; fi
 } | {
 	exec 3<&-
 	read -r watcher
@@ -55,6 +57,11 @@ exec 3<&0
 	"$@"
 	code=$?
 	[ -z "$certbook_once" ] || enter code "$certbook_once" "$code"
+	if [ -f "$certbook_note" ] && [ "$code" = 0 ] && [ -z "$has_input" ]; then # The program may have got only a part of its input.
+		printf 'exited\n' 2>/dev/null >>"$certbook_note"
+	else
+		note_left "$certbook_note"
+	fi
 	enter exit "$certbook_id"
 	exec </dev/null
 	kill -s PIPE "$watcher"
