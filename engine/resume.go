@@ -30,6 +30,8 @@ type earlierAttempts struct {
 
 	questions     []question // commands that may or may not have had their effect
 	unusedAnswers []string   // values of --done and --again that apply to no step
+
+	doneCommands []doneCommand
 }
 
 // earlierStep is what the earlier attempts mean for one step on one host.
@@ -125,6 +127,9 @@ func (e *earlierAttempts) addSteps(before *Past, play *PlannedPlay, decisions re
 				isOwed:        before.owes(play, step, host),
 				digest:        logged.digest,
 				findings:      logged.findings,
+			}
+			if decisions.Steps[key].Verdict == resume.MarkDone && logged.uncertain {
+				e.doneCommands = append(e.doneCommands, doneCommand{key, step.On})
 			}
 			if decisions.Steps[key].KeepsResult {
 				e.results.set(host, step.ID, logged.result(step))

@@ -92,7 +92,7 @@ func (r *Runner) Run(ctx context.Context, plan *Plan, origin Origin) *Report {
 		// The run connects to all hosts first, so that the report names all that cannot be reached.
 		x.forEachHost(plan.machines(), func(h *hostState) { x.dial(ctx, h) })
 	}
-	if x.reachedOtherMachines() && x.lock(ctx) {
+	if x.reachedOtherMachines() && x.haveDoneCommandsEnded(ctx) && x.lock(ctx) {
 		x.countEarlierChanges()
 		x.plays(ctx)
 		x.runOwedFinally(ctx)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"strconv"
+	"strings"
 
 	"certbook/engine"
 )
@@ -100,4 +101,15 @@ func (s *lockSession) checkKilled(ctx context.Context, code int) error {
 func (h *Host) EndLockSession(ctx context.Context, run string) error {
 	_, err := h.script(ctx, endLockScript, input{}, h.commandListPrefix(run))
 	return err
+}
+
+// RunningCommands returns the process groups of the commands of a run that the next lock would end.
+func (h *Host) RunningCommands(ctx context.Context, run string) (groups []int, err error) {
+	out, err := h.queryScript(ctx, runningScript, engine.MaxOutput, h.commandListPrefix(run))
+	for word := range strings.FieldsSeq(string(out)) {
+		if group, _ := strconv.Atoi(word); group > 1 { // For kill, 1 would stand for all processes.
+			groups = append(groups, group)
+		}
+	}
+	return groups, err
 }

@@ -38,6 +38,14 @@ func requireCommandsEndWithTheirLock(t *testing.T, first, second *host.Host) {
 	}()
 	require.Eventually(t, func() bool { _, err := os.Stat(file); return err == nil }, time.Minute, 10*time.Millisecond)
 
+	running := func(run string) []int {
+		groups, err := second.RunningCommands(ctx, run)
+		require.NoError(t, err)
+		return groups
+	}
+	require.Eventually(t, func() bool { return len(running("r1")) == 1 }, time.Minute, 10*time.Millisecond)
+	require.Empty(t, running("r0"))
+
 	require.NoError(t, second.EndLockSession(ctx, "r0"))
 	require.NoError(t, held.Change(ctx), "the lock of another run stays")
 	require.NoError(t, second.EndLockSession(ctx, "r1"))
@@ -45,6 +53,7 @@ func requireCommandsEndWithTheirLock(t *testing.T, first, second *host.Host) {
 	require.NoError(t, err)
 	_, err = second.Exec(ctx, engine.Command{Argv: []string{"flock", "-n", file, "true"}})
 	require.NoError(t, err, "the first command has ended")
+	require.Empty(t, running("r1"))
 	require.ErrorContains(t, <-ended, "together with the lock")
 	require.NoError(t, held.Release(ctx))
 }

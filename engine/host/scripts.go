@@ -28,6 +28,7 @@ var (
 	lockScript     = script.Read(scripts, "lock.sh")
 	endLockScript  = script.Read(scripts, "end-lock.sh")
 	readLockScript = script.Read(scripts, "read-lock.sh")
+	runningScript  = script.Read(scripts, "running.sh")
 
 	readScript   = script.Read(scripts, "read.sh")
 	readAWK      = script.Read(scripts, "read.awk") + redactAWK

@@ -1,7 +1,10 @@
 # shellcheck shell=sh
-# Functions of lock.sh that end the commands of a run that has lost its lock; see lock_commands.go.
+# Functions that find and end the commands of a run that has lost its lock; see lock_commands.go.
 # shellcheck disable=SC2046,SC2086 # split lists of processes
 . ./end.sh
+
+# Prints the process group of a process: group_of NUMBER/START
+group_of() { sed 's/^.*) . [0-9]* //; s/ .*//' "/proc/${1%/*}/stat"; }
 
 # Ends one command: end_command KIND MARK PROCESS NOTE. If its process is gone, the command may be being ended already, and
 # gets the time for that. The number of its process group may belong to other processes by then.
@@ -9,7 +12,7 @@ end_command() {
 	group= note=
 	if [ -n "$(living "$3")" ]; then
 		note=$4 # If the command had ended earlier, somebody may have changed its files since.
-		group=$(sed 's/^.*) . [0-9]* //; s/ .*//' "/proc/${3%/*}/stat")
+		group=$(group_of "$3")
 	else
 		await 5 $(family "$2")
 		[ "$1" != local ] || return 0 # The command has exited while its run was suspended.
@@ -18,13 +21,18 @@ end_command() {
 	end "$2" "$group" "$note"
 }
 
-# Ends the unfinished commands in a list, and prints the processes that are left.
-end_listed() {
+# Prints the lines of a list that name its unfinished commands.
+unfinished_in() {
 	awk '
 		($1 == "start" || $1 == "local") && NF >= 3 { unfinished[$2] = $0 }
 		$1 == "exit" { delete unfinished[$2] }
 		END { for (mark in unfinished) print unfinished[mark] }
-	' <"$1" | while read -r kind mark process note; do
+	' <"$1"
+}
+
+# Ends the unfinished commands in a list, and prints the processes that are left.
+end_listed() {
+	unfinished_in "$1" | while read -r kind mark process note; do
 		end_command "$kind" "$mark" "$process" "$note" 4>&1 &
 	done
 } 2>/dev/null
