@@ -160,6 +160,9 @@ func (l *local) run(ctx context.Context, p process) (int, error) {
 			return -1, err
 		}
 	}
+	if p.endsWithCertbook {
+		orphanWatcher() // If it started after the program, a kill in between would leave that running.
+	}
 	if err := start(); err != nil {
 		return exitStatus(ctx, cmd, err)
 	}
