@@ -74,7 +74,7 @@ func (d *driver) approve(_ workflow.Context, wave string) (int, error) {
 
 // lookAgain does for a rollout that waits for an approval what the next start of a timer would do.
 func (d *driver) lookAgain(workflow.Context) error {
-	if d.Phase() != fleet.Approval {
+	if d.Phase() != fleet.Approval || !d.Announces {
 		return nil
 	}
 	d.LookAgain(d.Now())

@@ -102,6 +102,21 @@ func TestNoAdviceLeadsPastAFailedCanary(t *testing.T) {
 	require.Regexp(t, changes, status)
 }
 
+func TestDismissalEndsAnEarlierHaltForGood(t *testing.T) {
+	t.Parallel()
+	g := newSandboxFleet(t, 2)
+	file := g.path("fleet.yaml")
+	g.write("fleet.yaml", "%s", "{version: 1, retries: 0, waves: [{name: canary, selector: {name: c1}}, {name: rest}], "+
+		"clusters: [{name: c1, inventory: c1/inventory.yaml}, {name: c2, inventory: c2/inventory.yaml}]}")
+	g.write("p.yaml", "%s", "{version: 1, name: p, plays: [{name: p, hosts: m1, steps: [{id: a, action: run-command, with: {argv: ['false'], harmless: true}}]}]}")
+	g.write("q.yaml", "%s", "{version: 1, name: q, plays: [{name: q, hosts: m1, steps: [{id: a, action: write-file, with: {dest: /etc/q, text: q}}]}]}")
+	g.exits(1, "fleet", "run", file, g.path("p.yaml"), "--yes")
+	other := []string{"fleet", "run", file, g.path("q.yaml"), "--limit", "c2", "--yes"}
+	require.Contains(t, g.exits(0, other...), "has halted at its canary: c1.")
+	require.NotContains(t, g.exits(0, append(other, "--dismiss", "c1")...), "has halted")
+	require.NotContains(t, g.exits(0, other...), "has halted")
+}
+
 func TestStatusKnowsOfAnExpiredFleet(t *testing.T) {
 	t.Parallel()
 	g := newGated(t)

@@ -67,7 +67,7 @@ func (r *Rollout) Approve(wave string) (approved int) {
 // others from shown, because an approval is used once.
 func (r *Rollout) ApproveShown(wave string, shown Plans) (approved int) {
 	for i, m := range r.Members {
-		if m.isUnseen() && m.Outcome == Due { // The look ends the approval if it finds another plan.
+		if m.KeepsTurn {
 			m.Step = Run
 		}
 		if !r.isUnapprovedIn(wave, m) {

@@ -176,13 +176,27 @@ func TestRolloutThatWaitsForAnApprovalLooksAgain(t *testing.T) {
 	assert.Equal(t, Healthy, w.Members[0].Outcome)
 	assert.Equal(t, Plans{"waiting": "a"}, w.WaitingPlans())
 
+	w.plan = "b"
+	w.again()
+	w.expect(t, Approval, "")
+	assert.Equal(t, Plans{"waiting": "a"}, w.WaitingPlans(), "nobody has seen the new plan")
+
 	w.again()
 	assert.Equal(t, 1, w.ApproveShown("w1", Plans{"waiting": "a"}))
-	w.plan = "b"
-	w.expect(t, Approval, "")
+	w.expect(t, Approval, "run waiting") // The run finds another plan, and changes nothing.
 
 	w.again()
 	assert.Equal(t, 1, w.ApproveShown("w1", Plans{"waiting": "b"}))
-	w.answers["look waiting"] = []Outcome{Offline, Due}
 	w.expect(t, Complete, "run waiting, verify waiting")
+}
+
+func TestUnapprovedClusterHoldsLaterWavesWhileItsWindowIsClosed(t *testing.T) {
+	for _, outcome := range []Outcome{Postponed, Busy, Offline, Failed} {
+		w := newWorld([]Wave{{}, {Approval: true, MaxFailures: 1}, {}}, "dev", "prod", "rest")
+		w.expect(t, Approval, "run dev, verify dev")
+		w.answers["look prod"] = []Outcome{outcome}
+		w.again()
+		w.expect(t, Approval, "")
+		assert.Equal(t, Plans{"prod": "a"}, w.WaitingPlans())
+	}
 }

@@ -183,7 +183,7 @@ func (m *Member) review(s Standing) {
 
 func (m *Member) schedule(step Step, after time.Time) {
 	m.Step, m.After, m.Tries = step, after, 0
-	m.JustChanged = false
+	m.JustChanged, m.KeepsTurn = false, false
 }
 
 // inherit makes the rollout verify a change before it changes any cluster.

@@ -11,7 +11,7 @@ const (
 	versionWithRechecks = 2 // The rule of health.go applies.
 	versionWithNewLooks = 3 // When it continues, it looks again at the clusters that others have held up.
 
-	versionWithFreshLooks = 4 // It does that whatever has held them up; see [Rollout.LookAgain].
+	versionWithFreshLooks = 4 // A halt does not hold up the looks of [Rollout.LookAgain].
 )
 
 // Rollout is the state of one playbook on its way through a fleet. Only its methods may change it.
@@ -89,6 +89,9 @@ type Member struct {
 	Health    Outcome `json:"health,omitempty"`    // what its last recheck has found, such as Unhealthy
 	Rechecked bool    `json:"rechecked,omitempty"` // that result still counts; see [Rollout.expireRechecks]
 	Dismissed bool    `json:"dismissed,omitempty"` // it holds nobody up while it has old damage, or does not answer
+
+	// KeepsTurn says that the cluster was waiting for its run, and is only looked at again; see [Rollout.LookAgain].
+	KeepsTurn bool `json:"keeps_turn,omitempty"`
 
 	// LeftOut says that the playbook has broken this canary, and that the rollout would not try it there again.
 	LeftOut bool `json:"left_out,omitempty"`
@@ -387,8 +390,7 @@ func (r *Rollout) record(m *Member, result Result, now time.Time) {
 		r.recordRecheck(m, result, now)
 		return
 	}
-	if step == Look && m.Changed {
-		m.takeDates(result)
+	if m.recordDates(result) {
 		return
 	}
 	m.takeResult(result)
@@ -445,7 +447,7 @@ func (m *Member) takeResult(result Result) {
 	planHasChanged := result.Plan != m.Plan || m.Step == Run && result.Outcome == Due
 	m.Approved = m.Approved && !planHasChanged
 	m.Result, m.Step, m.After = result, Done, time.Time{}
-	m.Running, m.Rechecked = false, false
+	m.Running, m.Rechecked, m.KeepsTurn = false, false, false
 	m.Tasks++
 }
 

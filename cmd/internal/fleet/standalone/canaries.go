@@ -79,9 +79,9 @@ func (c *Controller) continueCommand(s *stored) string {
 // earlierHalt returns the rollout that is still halted at its canary, because each later one has left that cluster
 // out with --limit. It is nil if there is none.
 func (c *Controller) earlierHalt(last *stored) *view.FleetRollout {
-	leftOut := map[string]bool{}
+	leftOut := map[string]fleet.Cluster{}
 	for _, cluster := range c.listed {
-		leftOut[cluster.Name] = true
+		leftOut[cluster.Name] = cluster
 	}
 	files, _ := c.rolloutFiles() // The last rollout is from there.
 	for _, file := range files {
@@ -92,14 +92,17 @@ func (c *Controller) earlierHalt(last *stored) *view.FleetRollout {
 		if s == nil {
 			continue
 		}
-		waitsForLeftOut := slices.ContainsFunc(s.Rollout.Members, func(m fleet.Member) bool { return m.Failed && leftOut[m.Name] })
-		if s != last && waitsForLeftOut {
+		stillHalts := func(m fleet.Member) bool {
+			cluster, isLeftOut := leftOut[m.Name]
+			return m.Failed && isLeftOut && !c.cluster(cluster).WasSettledSince(s.Saved)
+		}
+		if s != last && slices.ContainsFunc(s.Rollout.Members, stillHalts) {
 			if summary := view.Summary(s.Rollout, s.Phase, s.Until, c.continueCommand(s)); summary.IsHaltedAtCanary() {
 				return summary
 			}
 		}
 		for _, m := range s.Rollout.Members {
-			if !m.Outside || m.Failed || m.Dismissed {
+			if !m.Outside || m.Failed {
 				delete(leftOut, m.Name)
 			}
 		}

@@ -109,6 +109,9 @@ func (d *driver) note(t fleet.Task, report fleet.Report) {
 	playbookHasReported := slices.Contains([]fleet.Outcome{fleet.Changed, fleet.NotDue, fleet.Waiting, fleet.Postponed, fleet.Busy}, before.Outcome)
 	reportSaysMore := before.Reason != "" || t.Step == fleet.Recheck
 	switch {
+	case t.Step == fleet.Look && before.Outcome == fleet.Due && seen.Outcome != fleet.Due && d.awaitsApproval(t.Cluster):
+		before.Expires, before.LastDays = seen.Expires, seen.LastDays || before.LastDays
+		seen = before // The approver still has to see its plan.
 	case passed && playbookHasReported && reportSaysMore:
 		return // A check that has passed adds nothing to what the playbook has found.
 	case t.Step == fleet.Recheck && d.wasDismissedAfterItsChange(t.Cluster):
@@ -117,6 +120,10 @@ func (d *driver) note(t fleet.Task, report fleet.Report) {
 		seen.Outcome = fleet.Changed
 	}
 	d.Clusters[t.Cluster] = seen
+}
+
+func (d *driver) awaitsApproval(cluster string) bool {
+	return slices.ContainsFunc(d.Rollout.Members, func(m fleet.Member) bool { return m.Name == cluster && d.Rollout.Unapproved(m) })
 }
 
 func (d *driver) wasDismissedAfterItsChange(cluster string) bool {

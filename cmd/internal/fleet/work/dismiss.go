@@ -5,7 +5,9 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"time"
 
+	"certbook/cmd/internal/fleet"
 	"certbook/engine/system"
 )
 
@@ -25,6 +27,16 @@ func (c Cluster) Dismiss() error {
 		}
 	}
 	return errors.Join(err, c.setWaived(true))
+}
+
+// WasSettledSince reports whether somebody has dismissed the cluster after a time, or a run has left it fine.
+// It connects to no host.
+func (c Cluster) WasSettledSince(t time.Time) bool {
+	if info, err := os.Stat(c.waiverFile()); err == nil && info.ModTime().After(t) {
+		return true
+	}
+	report, _, isNewer := c.Since(t)
+	return isNewer && report.Outcome == fleet.Fine
 }
 
 // isWaived returns [fleet.Standing.Waived].
