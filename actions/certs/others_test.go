@@ -111,7 +111,7 @@ func TestOnlyOthersLeavesKubeadmAlone(t *testing.T) {
 	m := newMaster(t)
 	pair := m.issue("proxy", 100)
 	m.Put(haproxy.Path, append(pair.CertPEM(), pair.KeyPEM(t)...))
-	others := othercerts.Others{Certificates: []othercerts.Entry{{File: haproxy.Path, CA: "ca"}}}
+	others := othercerts.Others{Host: "m1", Certificates: []othercerts.Entry{{File: haproxy.Path, CA: "ca"}}}
 	res := m.check(&CheckExpiry{Others: others, OnlyOthers: true, now: func() time.Time { return m.now.Add(10 * day) }})
 	out := res.Outputs.(Expiry)
 	require.True(t, out.OnlyOthers)
