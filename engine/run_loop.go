@@ -22,6 +22,9 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 	host := s.recorder()
 
 	// 1. Check finds out what has to change.
+	if err := s.takeTurn(ctx, action); err != nil {
+		return s.wasApplied(), res, err
+	}
 	res, err = s.check(ctx, action, host)
 	if err != nil {
 		return s.wasApplied(), res, err

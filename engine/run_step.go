@@ -27,6 +27,7 @@ type stepRun struct {
 	attempt int      // counts the retries of the step, from 1
 	intent  []Change // what the latest try has set out to change
 	action  Action   // the action of the latest try, or nil
+	endTurn func()   // It is set while the step has the turn; see takeTurn.
 
 	warnings []string // see Warn
 	savesIn  string   // see StepReport.SavesIn

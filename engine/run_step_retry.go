@@ -52,10 +52,26 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 	}
 }
 
+// takeTurn waits for the steps whose commands create the same path, also in other runs. conclude ends the turn.
+func (s *stepRun) takeTurn(ctx context.Context, action Action) (err error) {
+	path := descriptionOf(action).Creates
+	if path == "" || s.endTurn != nil {
+		return nil
+	}
+	if notes := (stepView{s: s}).Leftovers(); notes != nil {
+		s.endTurn, err = notes.TakeTurn(ctx, path)
+	}
+	return err
+}
+
 // conclude tells an action how a try has ended, if it has to know.
 func (s *stepRun) conclude(ctx context.Context, action Action, hasSucceeded bool) {
 	if c, ok := action.(concluder); ok {
 		c.Conclude(ctx, s.recorder(), hasSucceeded)
+	}
+	if s.endTurn != nil {
+		s.endTurn()
+		s.endTurn = nil
 	}
 }
 

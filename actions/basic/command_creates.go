@@ -2,16 +2,22 @@ package basic
 
 import (
 	"context"
+	"fmt"
+	"path"
 	"slices"
+	"time"
 
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/engine"
+	cmdline "certbook/internal/command"
 	"certbook/internal/contract"
+	"certbook/schema/display"
 )
 
 // This file tells the path in creates from what a failed command has left there. See [contract.Leftovers].
 
 // findCreated reports whether the path exists, and whether it is still as an earlier run has left it without success.
+// In a run, it waits for a command that is still creating the path.
 func (a *RunCommand) findCreated(ctx context.Context, p engine.Probe) (exists, isUnfinished bool, err error) {
 	notes := inrun.Of(p).Leftovers()
 	if notes == nil || a.ran {
@@ -27,12 +33,62 @@ func (a *RunCommand) findCreated(ctx context.Context, p engine.Probe) (exists, i
 	a.hasNoNote = !slices.ContainsFunc(files, isNote)
 	exists = slices.ContainsFunc(files, func(f engine.File) bool { return !isNote(f) })
 	willBeWritten := slices.ContainsFunc(files, func(f engine.File) bool { return f.Pending })
-	if !exists || a.hasNoNote || willBeWritten {
+	if a.hasNoNote || willBeWritten {
 		return exists, false, nil
 	}
 	leftover, err := notes.ReadNote(ctx, a.Creates)
-	isUnfinished = leftover == contract.Unfinished || leftover == contract.ExitedWell && !a.succeedsWithZero()
-	return true, isUnfinished, err
+	if leftover == contract.Running && !inrun.Of(p).IsPlan() {
+		if err := a.awaitOtherCommand(ctx, notes); err != nil {
+			return false, false, err
+		}
+		return a.findCreated(ctx, p)
+	}
+	isFinished := leftover == contract.NoLeftover || leftover == contract.ExitedWell && a.succeedsWithZero()
+	return exists, exists && !isFinished, err
+}
+
+// awaitOtherCommand waits until the command that the note names has ended.
+func (a *RunCommand) awaitOtherCommand(ctx context.Context, notes contract.Leftovers) error {
+	waiting := display.Message("another command is still creating %s", a.Creates)
+	for {
+		engine.Waiting(ctx, waiting)
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("%s: %w", waiting, ctx.Err())
+		case <-time.After(time.Second):
+		}
+		if leftover, err := notes.ReadNote(ctx, a.Creates); leftover != contract.Running {
+			return err
+		}
+	}
+}
+
+// waysOut returns the advice for a repeated command that fails, as it may because its path exists already.
+// It is "" if the earlier attempts have left nothing.
+func (a *RunCommand) waysOut(ctx context.Context, p engine.Probe) string {
+	notes := inrun.Of(p).Leftovers()
+	if notes == nil {
+		return ""
+	}
+	files, err := p.ReadFiles(ctx, a.Creates)
+	if err != nil || len(files) == 0 {
+		return ""
+	}
+	var paths []string
+	for _, file := range files {
+		paths = append(paths, path.Clean(p.Path(file.Path)))
+	}
+	line := func(words ...string) string {
+		if notes.NeedsSudo() {
+			words = slices.Insert(words, 0, "sudo")
+		}
+		return display.Command(cmdline.Quote(slices.Concat(words, paths)...))
+	}
+	machine, _ := inrun.Of(p).Entry()
+	return display.Remedies(
+		display.Message("an earlier attempt has left %s on %s", a.Creates, machine),
+		display.Message("to let the command begin anew, remove it there: %s", line("rm", "-rf")),
+		display.Message("to keep it as finished in a new run, touch it there: %s", line("touch", "-c")))
 }
 
 // succeedsWithZero reports whether the exit code 0 is enough to know that the command has succeeded.

@@ -42,6 +42,7 @@ type RunCommand struct {
 	isCleanup bool // see engine.Workspace
 	hasFailed bool // An attempt has not succeeded, so the path in Creates may be what it has left.
 	hasEnded  bool // The latest attempt has seen the command end.
+	isRepeat  bool // An earlier attempt may have left the path in Creates.
 	hasNoNote bool // The machine is known to have no note about the path in Creates.
 
 	warnings []string // The first Check finds them.
@@ -180,6 +181,7 @@ func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	// A command that has failed or was killed may have left an incomplete file.
 	mustRunAgain := !a.ran && (a.hasFailed || inrun.Of(p).WasApplied())
 	change := engine.Change{Subject: a.command().String(), To: "run"}
+	a.isRepeat = a.Creates != "" && mustRunAgain
 	if a.Creates != "" && !mustRunAgain {
 		exists, isUnfinished, err := a.findCreated(ctx, p)
 		switch {
@@ -188,6 +190,7 @@ func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 		case a.ran && !exists:
 			return engine.Result{}, fmt.Errorf("%s: the command ran, but did not create %s", a.command(), a.Creates)
 		case isUnfinished:
+			a.isRepeat = true
 			change.Why = display.Message("an earlier run has not finished %s", a.Creates)
 		case exists && !a.ran:
 			return engine.Result{Outputs: a.result, Unknown: notRunOutputs(a.step), Public: true}, nil
@@ -203,12 +206,19 @@ func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 // Apply implements engine.Applier.
 func (a *RunCommand) Apply(ctx context.Context, h engine.Host) error {
 	a.hasNoNote = false
+	var waysOut string
+	if a.isRepeat {
+		waysOut = a.waysOut(ctx, h)
+	}
 	err := a.run(contract.WithOnce(ctx, contract.Once{NeedsOutput: a.judgesOutput()}), h.Exec)
 	exit, ok := errors.AsType[*engine.ExitError](err)
 	a.started = a.started || !ok || !exit.NotStarted
 	a.absent = !a.started
 	if err != nil {
 		a.hasFailed = true
+		if waysOut != "" && (a.hasEnded || errors.Is(ctx.Err(), context.DeadlineExceeded)) {
+			return display.WithFix(err, waysOut)
+		}
 		return err
 	}
 	a.ran = true
@@ -306,7 +316,7 @@ func (a *RunCommand) logsOutput() bool {
 
 // Describe returns what the engine shows of the step, also after a failure, and of its undo.
 func (a *RunCommand) Describe() contract.Description {
-	description := contract.Description{Undo: engine.Command{Argv: a.Undo}.Line()}
+	description := contract.Description{Undo: engine.Command{Argv: a.Undo}.Line(), Creates: a.Creates}
 	if a.LogOutput {
 		output := strings.TrimSuffix(shown(a.result.Stdout), "\n") + "\n" + shown(a.result.Stderr)
 		description.Printed = strings.TrimLeft(output, "\n")

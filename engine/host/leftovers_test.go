@@ -23,6 +23,22 @@ func TestNotesOfLocalCommands(t *testing.T) {
 	requireNotesTellLeftovers(t, h, "/")
 }
 
+func TestStepsWithTheSamePathTakeTurns(t *testing.T) {
+	t.Parallel()
+	h, err := host.Local(t.Context(), host.LocalOptions{Root: t.TempDir()})
+	require.NoError(t, err)
+	impatient, cancel := context.WithCancel(t.Context())
+	cancel()
+	end, err := h.TakeTurn(impatient, "/made")
+	require.NoError(t, err)
+	_, err = h.TakeTurn(impatient, "/made")
+	require.ErrorContains(t, err, "another command is still creating /made")
+	end()
+	end, err = h.TakeTurn(impatient, "/made")
+	require.NoError(t, err)
+	end()
+}
+
 // requireNotesTellLeftovers lets commands leave files in a directory of a host.
 func requireNotesTellLeftovers(t *testing.T, h *host.Host, dir string) {
 	ctx, pattern, made := t.Context(), filepath.Join(dir, "half do*"), h.Path(filepath.Join(dir, "half done"))
@@ -49,6 +65,7 @@ func requireNotesTellLeftovers(t *testing.T, h *host.Host, dir string) {
 	ended := make(chan error, 1)
 	go func() { ended <- run(cancelled, `touch "$1/busy"; exec sleep 600`, pattern) }()
 	require.Eventually(t, func() bool { return run(ctx, `test -e "$1/busy"`, "") == nil }, time.Minute, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return is(contract.Running) }, time.Minute, 10*time.Millisecond)
 	cancel()
 	require.Error(t, <-ended)
 	require.True(t, is(contract.Unfinished))
@@ -57,7 +74,7 @@ func requireNotesTellLeftovers(t *testing.T, h *host.Host, dir string) {
 
 	// After a power cut, the note has no end. Only a change since the boot counts then.
 	note := h.Path(h.NotePath(ctx, pattern))
-	_, err := h.Exec(ctx, engine.Command{Argv: []string{"sed", "-i", "3,$d", note}})
+	_, err := h.Exec(ctx, engine.Command{Argv: []string{"sed", "-i", "4,$d", note}})
 	require.NoError(t, err)
 	require.True(t, is(contract.Unfinished))
 	_, err = h.Exec(ctx, engine.Command{Argv: []string{"touch", "-d", "@1000", note}})

@@ -181,6 +181,9 @@ func (l *local) run(ctx context.Context, p process) (int, error) {
 		release := endWithCertbook(p.mark, identifyProcess(cmd.Process.Pid), p.note)
 		defer release()
 	}
+	if p.note != "" {
+		noteLocalStart(p.note, cmd.Process.Pid)
+	}
 	if p.feed == nil {
 		return exitStatus(ctx, cmd, cmd.Wait())
 	}

@@ -11,6 +11,10 @@ type Leftovers interface {
 	// NotePath returns the file that exists if there is a note. A step can look for it without a request of its own.
 	NotePath(ctx context.Context, pattern string) string
 
+	// TakeTurn waits until no other step works on the pattern, and keeps others waiting until end is called.
+	// It only knows the steps that run on this machine without SSH or sudo. Any other shows as [Running].
+	TakeTurn(ctx context.Context, pattern string) (end func(), err error)
+
 	// ReadNote says what is known about the files that match now.
 	ReadNote(ctx context.Context, pattern string) (Leftover, error)
 
@@ -19,6 +23,9 @@ type Leftovers interface {
 
 	// RemoveNote records that the files are complete.
 	RemoveNote(ctx context.Context, pattern string) error
+
+	// NeedsSudo reports whether the user needs sudo to change what a command has created.
+	NeedsSudo() bool
 }
 
 // Leftover is what a note says about some files.
@@ -27,6 +34,7 @@ type Leftover string
 // The answers of [Leftovers.ReadNote].
 const (
 	NoLeftover Leftover = "none"       // There is no note, or somebody has changed the files since their command ended.
+	Running    Leftover = "running"    // Their command is still at work, as for another run.
 	Unfinished Leftover = "unfinished" // They are as a command has left them that has failed or was cut off.
 	ExitedWell Leftover = "exited"     // Their command has exited with 0, but no run has seen its step succeed.
 )

@@ -125,6 +125,9 @@ type Description struct {
 	// Undo is the command or request of Revert, for the plan of a rollback.
 	Undo string
 
+	// Creates is the path that the step's command creates. Steps with the same one take turns; see [Leftovers].
+	Creates string
+
 	// Pruned names the old versions of files that Apply has removed on the controller, or would remove.
 	Pruned []string
 

@@ -8,7 +8,7 @@
 #
 # read prints one of the words of contract.Leftover.
 . ../../script/scripts/flush.sh
-. ./note-functions.sh
+. ./end.sh
 note=$2
 
 # Succeeds if the machine has started again since the note was made, and a file was changed after that.
@@ -35,7 +35,11 @@ fail) note_left "$note" ;;
 remove) rm -f -- "$note" && flush "$note" ;;
 read)
 	last=$(sed 1,2d "$note" 2>/dev/null | tail -n 1)
-	if [ "$last" = exited ]; then
+	process=
+	case $last in "running "*) process=$(living "${last#running }" 2>/dev/null) last= ;; esac
+	if [ -n "$process" ]; then
+		echo running
+	elif [ "$last" = exited ]; then
 		echo exited
 	elif [ -f "$note" ] && is_unchanged; then
 		echo unfinished

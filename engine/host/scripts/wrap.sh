@@ -7,7 +7,7 @@
 # it, and then ends the program. After printing that it is running (SAY, ready.sh) it waits for the
 # word go, so that a command that was cancelled by then never starts. After the program has exited, it
 # prints EXIT-WORD as a marker; see background.go. If LIST is not empty, the program is entered in that file;
-# see lock_commands.go. If ID is not empty either, so is its exit code. If NOTE is not empty, that file gets the end of
+# see lock_commands.go. If ID is not empty either, so is its exit code. If NOTE is not empty, that file gets the start and end of
 # the program; see leftovers.go.
 #
 # The left side of the pipe is the watcher. It prints its process ID, so that the right side can end
@@ -35,6 +35,10 @@ if [ -n "$certbook_list" ]; then
 	identify
 	enter start "$certbook_id" "$self" "$certbook_note"
 	[ -e "$certbook_list" ] || exit 143 # The lock has ended, which would have ended the program.
+fi
+if [ -f "$certbook_note" ]; then
+	identify
+	printf 'running %s\n' "$self" 2>/dev/null >>"$certbook_note"
 fi
 . ./environment.sh
 exec 3<&0
