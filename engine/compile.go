@@ -54,6 +54,9 @@ type Compiler struct {
 	// documents declares a variable; nil if there is none.
 	Declared func(name string) bool
 
+	// IsThisMachine reports whether SSH leads to the controller itself for a host of the inventory; nil if it never does.
+	IsThisMachine func(host string) bool
+
 	// AcceptSlips makes warnings of the errors about slips; see [schema.Source.Slips]. It is for the documents of a
 	// run that has begun, which must not be edited. A run with an Operation always accepts them.
 	AcceptSlips bool

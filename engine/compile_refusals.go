@@ -20,9 +20,29 @@ func (b *builder) checkRefusals() {
 		}
 		if err := bound.refuser.RefuseArguments(b.plan.Hosts[host].isRemote); err != nil {
 			isReported[step.pos] = true
-			b.refuseNewRun(&schema.Diagnostic{Pos: step.pos, Message: fmt.Sprintf("step %q: %v", step.ID, err)})
+			refusal := &schema.Diagnostic{Pos: step.pos, Message: fmt.Sprintf("step %q: %v", step.ID, err)}
+			if b.mayEmergencySkip(step) { // If it does run, it is refused in its turn.
+				b.warn(refusal.Line())
+			} else {
+				b.refuseNewRun(refusal)
+			}
 		}
 	})
+}
+
+// mayEmergencySkip reports whether a step is a hook that the run skips if it finds an emergency, as restore-ca may.
+func (b *builder) mayEmergencySkip(step *PlannedStep) bool {
+	if step.placed == nil || !(schema.Place{Name: step.placed.Place}).Precedes() {
+		return false
+	}
+	for _, play := range b.Playbook.Plays {
+		for _, place := range play.Places {
+			if emergency := place.With["emergency"]; !emergency.IsNull() && emergency.Plain() != false {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // refusalInTurn returns the refusal of the step, now that its action has all arguments.

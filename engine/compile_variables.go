@@ -65,7 +65,7 @@ func (b *builder) newInventoryHost(name string) inventoryHost {
 		Groups:    b.Inventory.GroupsOf(name),
 		address:   entry.Address.Value,
 		isLocal:   entry.Connection == "local" && cmp.Or(entry.Root, "/") == "/",
-		isRemote:  entry.Connection != "local",
+		isRemote:  entry.Connection != "local" && (b.IsThisMachine == nil || !b.IsThisMachine(name)),
 		openEnded: b.Inventory.SecretsUnopened(),
 	}
 	if host.address == "" {

@@ -87,7 +87,7 @@ type PlannedHost struct {
 
 	address  string
 	isLocal  bool // It is the machine that runs Certbook, and no simulated node.
-	isRemote bool // It is reached over SSH.
+	isRemote bool // It is another machine than the controller.
 	excluded bool // --limit excludes the host.
 
 	// openEnded is set if the inventory's secrets were not decrypted. The host may then have more variables

@@ -77,8 +77,8 @@ environment (HTTPS_PROXY).
 
 If only another host can reach the server, name that host with on. The request then
 goes through the SSH connection to that host, without a proxy. Without on, an
-address such as 127.0.0.1 is that of the controller. So for a host that is reached
-over SSH, a GET or HEAD to it needs on: ${host.name} or on: controller.
+address such as 127.0.0.1 is that of the controller. So for a host that is another
+machine, a GET or HEAD to it needs on: ${host.name} or on: controller.
 
 Secret variables are allowed in url, headers, body and undo.
 

@@ -102,7 +102,7 @@ type ControllerUser interface {
 // run even if some arguments depend on other steps. Those are empty then, so it is asked again in its turn.
 // A repair, a resume and a rollback are not refused.
 type Refuser interface {
-	// RefuseArguments returns the error about such arguments. isHostRemote says whether the step's host is reached over SSH.
+	// RefuseArguments returns the error about such arguments. isHostRemote says whether the step's host is another machine.
 	RefuseArguments(isHostRemote bool) error
 }
 

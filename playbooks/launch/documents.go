@@ -24,6 +24,7 @@ func (c *Cluster) loadDocuments(ctx context.Context, playbook string) (*document
 		Set:          o.Set,
 		Limit:        o.Limit,
 		Inventory:    func() (*schema.Inventory, error) { return c.Inventory(ctx) },
+		SSHConfig:    o.SSHConfig,
 		AnyVariables: o.AnyVariables,
 		Terse:        o.Terse,
 		Lint:         o.Lint,

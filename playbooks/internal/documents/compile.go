@@ -26,6 +26,8 @@ func (l *Loaded) compiler() engine.Compiler {
 		HasLogged: l.HasLogged,
 		Cache:     l.cache.engineCache(),
 
+		IsThisMachine: l.isThisMachine,
+
 		AcceptSlips:  l.request.AcceptSlips,
 		AcceptUnused: l.request.AcceptTypos,
 		IsRepair:     l.isRepair(),

@@ -23,6 +23,8 @@ type Request struct {
 	// Inventory returns the inventory with its secrets. All runs on a cluster share it.
 	Inventory func() (*schema.Inventory, error)
 
+	SSHConfig string // It is a file, or "none"; "" stands for those of OpenSSH.
+
 	AnyVariables bool // The documents may set variables that no built-in playbook has.
 	Terse        bool // No notice says how the inventory was understood.
 	Lint         bool // The documents are only examined.
