@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"certbook/engine/internal/resume"
 )
 
 // Shell is what a run takes from the shell in which it was started. It decides which files and which cluster the steps
@@ -64,13 +66,26 @@ func (s *stepRun) inShell(c Command) Command {
 	return c
 }
 
-// PassesKubeconfig reports whether a step would get the KUBECONFIG of the shell: a plugin, or a command on the controller.
+// PassesKubeconfig reports whether a step or an undo would get the KUBECONFIG of the shell: that of a plugin, or a
+// command on the controller.
 func (p *Plan) PassesKubeconfig() bool {
-	for step := range p.allSteps {
-		hasCommand := step.args["argv"].Node != nil
-		if step.Off == "" && (step.spec.Program != "" || hasCommand && p.isController(step.On)) {
-			return true
+	for _, play := range p.Plays {
+		for _, step := range slices.Concat(play.Steps, play.Finally) {
+			isLeft := func(host string) bool { return p.past.step(host, step.ID).verdict != resume.Skip }
+			mayBeUndone := step.args["undo"].Node != nil || step.spec.Program != ""
+			if p.getsKubeconfig(&step) && (mayBeUndone || slices.ContainsFunc(play.Hosts(), isLeft)) {
+				return true
+			}
 		}
 	}
 	return false
+}
+
+func (p *Plan) getsKubeconfig(step *PlannedStep) bool {
+	if step.original != nil {
+		step = step.original.step
+	}
+	isOwnValue := func(variable string) bool { return strings.HasPrefix(variable, "KUBECONFIG=") }
+	needsValue := step.args["argv"].Node != nil && !slices.ContainsFunc(wordsOf(step.args["env"]), isOwnValue)
+	return step.Off == "" && (step.spec.Program != "" || needsValue && p.isController(step.On))
 }

@@ -66,7 +66,11 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
 		}
 	}
 	j.warnOfDocuments(m, warnings...)
-	return j.continued(plan)
+	resumesOrUndoes := j.earlier.operation != nil || j.earlier.undo != nil
+	if plan, err = j.continued(plan); err == nil && resumesOrUndoes {
+		j.warnOfLostKubeconfig(plan)
+	}
+	return plan, err
 }
 
 // actionContext returns what the actions need from the controller.

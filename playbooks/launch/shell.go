@@ -10,6 +10,9 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/host"
+	"certbook/engine/system"
+	"certbook/internal/command"
+	"certbook/playbooks/internal/documents"
 	"certbook/schema/display"
 )
 
@@ -34,7 +37,7 @@ func (o *Options) shellOfSteps() engine.Shell {
 	return shell
 }
 
-// useShellOf sets the shell to that of an earlier run. So it does with Exchange, unless that was given now.
+// useShellOf sets the shell to that of an earlier run. So it does with Exchange, unless another one was given now.
 func (o *Options) useShellOf(run *history.Run) {
 	in := run.Origin.Invocation
 	shell := engine.Shell{Directory: o.findDirectory(run), Kubeconfig: in.Kubeconfig}
@@ -42,9 +45,13 @@ func (o *Options) useShellOf(run *history.Run) {
 		shell.Kubeconfig = cmp.Or(o.shell().Kubeconfig, in.Kubeconfig)
 	}
 	o.earlierShell = &shell
-	exchange := in.Exchange
-	if then := directoryOf(run); isBelow(exchange, then) {
+	exchange, then := in.Exchange, directoryOf(run)
+	if isBelow(exchange, then) {
 		exchange = counterpart(exchange, then, shell.Directory)
+	}
+	isAsTypedThen := o.Exchange != "" && !filepath.IsAbs(o.Exchange) && filepath.Join(then, o.Exchange) == in.Exchange
+	if isAsTypedThen {
+		o.Exchange = filepath.Join(shell.Directory, o.Exchange)
 	}
 	o.Exchange = cmp.Or(o.Exchange, exchange)
 }
@@ -142,6 +149,38 @@ func (c *Cluster) noticeOfDirectory(run *history.Run) {
 	if then, now := directoryOf(run), c.opt.shell().Directory; then != "" && then != now {
 		c.noticeOnce(display.Line(display.Message("the files of run %s are no longer in %s; relative paths now begin in %s", run.ID, then, now)))
 	}
+}
+
+// warnOfLostKubeconfig tells the user if the steps of an earlier run would get a KUBECONFIG whose files are all gone,
+// as after a job of a CI. They get it all the same, because the present one may be for another cluster.
+func (j *Job) warnOfLostKubeconfig(plan *engine.Plan) {
+	isNamed := func(file string) bool { return file != "" }
+	exists := func(file string) bool { return !isMissing(file) }
+	files := filepath.SplitList(plan.Run.Shell.Kubeconfig)
+	first := slices.IndexFunc(files, isNamed)
+	if first < 0 || slices.ContainsFunc(files, exists) || !plan.PassesKubeconfig() {
+		return
+	}
+	present := filepath.SplitList(cmp.Or(host.CurrentShell().AbsoluteKubeconfig(), filepath.Join(documents.Home(), ".kube", "config")))
+	problem := display.Message("the steps on the controller get the KUBECONFIG of the run, but %s does not exist", plan.Run.Shell.Kubeconfig)
+	if i := slices.IndexFunc(present, exists); i >= 0 {
+		j.warn(display.Remedies(problem, display.Message("if %s is for the same cluster, copy it there first: %s", present[i], copyCommand(present[i], files[first]))))
+		return
+	}
+	j.warn(display.Remedies(problem, display.Message("first run this, paste a kubeconfig of the same cluster, and press Ctrl-D: %s", copyCommand("/dev/stdin", files[first]))))
+}
+
+// copyCommand returns a command line that makes a private copy of a file, even if its directory is gone too.
+func copyCommand(from, to string) string {
+	var sudo string
+	if system.SudoUser() != "" {
+		sudo = "sudo "
+	}
+	line := sudo + command.Quote("install", "-m", "600", from, to)
+	if dir := filepath.Dir(to); isMissing(dir) {
+		line = sudo + command.Quote("mkdir", "-p", dir) + " && " + line
+	}
+	return display.Command(line)
 }
 
 // counterpart returns the path that is to one directory what a file was to another.

@@ -72,3 +72,13 @@ func TestSavedPlanOnlyGivesItsKubeconfigToAShellWithoutOne(t *testing.T) {
 		assert.Equal(t, want, o.shell().Kubeconfig)
 	}
 }
+
+func TestExchangeAsTheRunHadItMeansTheSameDirectory(t *testing.T) {
+	then := t.TempDir()
+	in := &engine.Invocation{Exchange: then + "/keys", Shell: engine.Shell{Directory: then}}
+	for typed, want := range map[string]string{"": in.Exchange, "keys": in.Exchange, "./keys/": in.Exchange, "a/keys": "a/keys", "/keys": "/keys"} {
+		o := Options{Exchange: typed}
+		require.NoError(t, o.Repeat(&history.Run{Origin: engine.Origin{Invocation: in}}))
+		assert.Equal(t, want, o.Exchange, typed)
+	}
+}
