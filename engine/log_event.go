@@ -308,6 +308,8 @@ type Invocation struct {
 	HostChoice
 	Shell // Releases up to 0.15.0 have not logged it.
 
+	AbsentKubeconfigs []string `json:"absent_kubeconfigs,omitempty"` // These files of KUBECONFIG did not exist at the start.
+
 	Playbook  string   `json:"playbook"`           // name or file
 	BasedOn   string   `json:"based_on,omitempty"` // the built-in playbook that it is, or is a copy of
 	Inventory string   `json:"inventory,omitempty"`

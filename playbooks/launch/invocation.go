@@ -50,6 +50,7 @@ func (o *Options) absoluteInvocation(playbook string) (*engine.Invocation, error
 
 	in := o.typedInvocation(playbook)
 	in.Shell = o.shell()
+	in.AbsentKubeconfigs = absentKubeconfigs(in.Shell)
 	if strings.ContainsAny(playbook, "/.") {
 		in.Playbook = absolute(playbook)
 	}

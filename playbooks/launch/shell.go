@@ -40,9 +40,10 @@ func (o *Options) shellOfSteps() engine.Shell {
 // useShellOf sets the shell to that of an earlier run. So it does with Exchange, unless another one was given now.
 func (o *Options) useShellOf(run *history.Run) {
 	in := run.Origin.Invocation
-	shell := engine.Shell{Directory: o.findDirectory(run), Kubeconfig: in.Kubeconfig}
+	shell := engine.Shell{Directory: o.findDirectory(run)}
+	shell.Kubeconfig = kubeconfigOf(in, shell.Directory)
 	if o.SavedPlan != "" { // That is a new run, whose commands no plan has tried.
-		shell.Kubeconfig = cmp.Or(o.shell().Kubeconfig, in.Kubeconfig)
+		shell.Kubeconfig = cmp.Or(o.shell().Kubeconfig, shell.Kubeconfig)
 	}
 	o.earlierShell = &shell
 	exchange, then := in.Exchange, directoryOf(run)
@@ -54,6 +55,35 @@ func (o *Options) useShellOf(run *history.Run) {
 		o.Exchange = filepath.Join(shell.Directory, o.Exchange)
 	}
 	o.Exchange = cmp.Or(o.Exchange, exchange)
+}
+
+// absentKubeconfigs returns the files of a shell's KUBECONFIG that do not exist.
+func absentKubeconfigs(shell engine.Shell) (absent []string) {
+	for _, file := range filepath.SplitList(shell.AbsoluteKubeconfig()) {
+		if isMissing(file) {
+			absent = append(absent, file)
+		}
+	}
+	return absent
+}
+
+// kubeconfigOf returns the KUBECONFIG of an earlier run, whose files are now in a directory.
+//
+// kubectl skips a file that does not exist, and would take the cluster of the next one. So the list ends at a file
+// that has been lost since.
+func kubeconfigOf(in *engine.Invocation, directory string) string {
+	var files []string
+	for _, then := range filepath.SplitList(in.AbsoluteKubeconfig()) {
+		file := then
+		if isMissing(file) && isBelow(file, in.Directory) {
+			file = counterpart(file, in.Directory, directory)
+		}
+		files = append(files, file)
+		if isMissing(file) && !slices.Contains(in.AbsentKubeconfigs, then) {
+			break
+		}
+	}
+	return strings.Join(files, string(filepath.ListSeparator))
 }
 
 // findDirectory returns the directory of an earlier run. If that is gone, or has lost the run's documents, it returns

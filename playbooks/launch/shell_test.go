@@ -3,6 +3,7 @@ package launch
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -81,4 +82,22 @@ func TestExchangeAsTheRunHadItMeansTheSameDirectory(t *testing.T) {
 		require.NoError(t, o.Repeat(&history.Run{Origin: engine.Origin{Invocation: in}}))
 		assert.Equal(t, want, o.Exchange, typed)
 	}
+}
+
+func TestLostKubeconfigDoesNotLeadToTheNextCluster(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	require.NoError(t, os.Mkdir("then", 0o700))
+	require.NoError(t, os.WriteFile("then/staging", nil, 0o600))
+	require.NoError(t, os.WriteFile("production", nil, 0o600))
+	list := func(text string) string { return strings.ReplaceAll(text, "DIR", dir) }
+	in := &engine.Invocation{Shell: engine.Shell{Directory: list("DIR/then"), Kubeconfig: list("DIR/never:DIR/then/staging:DIR/production")}}
+	in.AbsentKubeconfigs = absentKubeconfigs(in.Shell)
+	assert.Equal(t, in.Kubeconfig, kubeconfigOf(in, in.Directory))
+
+	require.NoError(t, os.Rename("then", "now"))
+	assert.Equal(t, list("DIR/never:DIR/now/staging:DIR/production"), kubeconfigOf(in, list("DIR/now")))
+
+	require.NoError(t, os.Remove("now/staging"))
+	assert.Equal(t, list("DIR/never:DIR/now/staging"), kubeconfigOf(in, list("DIR/now")))
 }
