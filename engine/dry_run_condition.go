@@ -63,6 +63,15 @@ func compileIfCertain(node ast.Node, at schema.Pos, scope language.Scope) *langu
 	return e
 }
 
+// conditionMayHold reports whether the step's condition can be true, as far as that is known before the run.
+func (s *stepRun) conditionMayHold() bool {
+	bound := s.bound()
+	if when := bound.when; when != nil && when.Static() {
+		return when.ReadsRun() || s.mayEvaluateTo(true, when)
+	}
+	return s.mayBe(true, bound.whenInParts)
+}
+
 // mayBe reports whether a part of a condition can have a value in the run that a plan is about.
 func (s *stepRun) mayBe(value bool, part conditionPart) bool {
 	can := func(operand conditionPart) bool { return s.mayBe(value, operand) }

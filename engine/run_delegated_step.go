@@ -39,6 +39,21 @@ func (p *Plan) usesController(step *PlannedStep) bool {
 	return step.Off == "" && (runsThere || takesFile)
 }
 
+// mayUseController reports whether a step uses the controller, and may run for one of some hosts.
+func (x *execution) mayUseController(play *PlannedPlay, step *PlannedStep, hosts ...string) bool {
+	if !x.plan.usesController(step) {
+		return false
+	}
+	for _, host := range hosts {
+		for _, item := range step.itemsFor(host) {
+			if x.newStepRun(play, item, x.hosts[host]).conditionMayHold() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // onMachine returns the words that follow a step's name in messages, as in " on controller". They are empty
 // for a step that runs on its own host.
 func onMachine(on string) string {

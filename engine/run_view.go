@@ -192,23 +192,23 @@ func (v stepView) ChecksStartOf(process string) bool {
 }
 
 func (v stepView) LaterUsesOfController() (inPlay, afterPlay int) {
-	plan := v.s.plan
+	s := v.s
 	isLater := false
-	for _, step := range stepsOn(v.s.h.name, v.s.play.Steps, v.s.play.Finally) {
-		if isLater && plan.usesController(step) {
+	for _, step := range stepsOn(s.h.name, s.play.Steps, s.play.Finally) {
+		if isLater && s.mayUseController(s.play, step, s.h.name) {
 			inPlay++
 		}
-		isLater = isLater || step.ID == v.s.step.ID
+		isLater = isLater || step.ID == s.step.ID
 	}
 	isLater = false
-	for i := range plan.Plays {
-		play := &plan.Plays[i]
+	for i := range s.plan.Plays {
+		play := &s.plan.Plays[i]
 		for _, step := range slices.Concat(play.Steps, play.Finally) {
-			if isLater && plan.usesController(&step) {
+			if isLater && s.mayUseController(play, &step, play.Hosts()...) {
 				afterPlay++
 			}
 		}
-		isLater = isLater || play == v.s.play
+		isLater = isLater || play == s.play
 	}
 	return inPlay, afterPlay
 }

@@ -97,6 +97,9 @@ func (e *Expression) Static() bool {
 // PerHost reports whether the value may differ between hosts on which Vars are the same.
 func (e *Expression) PerHost() bool { return e.roots["host"] || e.AnyVar }
 
+// ReadsRun reports whether the value may differ between a plan and its run, as that of run.dry does.
+func (e *Expression) ReadsRun() bool { return e.roots["run"] }
+
 // ReadsGroups reports whether the value depends on the groups of the inventory.
 func (e *Expression) ReadsGroups() bool { return e.roots["groups"] }
 

@@ -33,6 +33,12 @@ func TestHostsFetchToOneFileOnlyIfAStepUsesIt(t *testing.T) {
 
 	certbook(1, "plan", inTurn+"[{id: read, READ}, {id: fetch, FETCH}]}")
 	certbook(0, "plan", inTurn+"[{id: fetch, FETCH}, {id: read, READ}]}")
+	certbook(1, "plan", inTurn+"[{id: fetch, FETCH}, {id: read, when: 'false', READ}]}")
+	certbook(1, "plan", inTurn+"[{id: fetch, FETCH}, {id: read, when: 'steps.fetch.changed && 1 > 2', READ}]}")
+	certbook(0, "plan", inTurn+"[{id: fetch, FETCH}, {id: read, when: 'steps.fetch.changed', READ}]}")
+	certbook(0, "plan", inTurn+"[{id: fetch, FETCH}, {id: read, when: '!run.dry', READ}]}")
+	certbook(1, "plan", "{name: a, hosts: m1, steps: [{id: first, FETCH}]}", "{name: b, hosts: m3, steps: [{id: send, when: 'false', SEND}]}",
+		"{name: c, hosts: m2, steps: [{id: second, FETCH}]}")
 	certbook(0, "plan", inTurn+"[{id: fetch, FETCH}], finally: [{id: send, SEND}]}")
 	certbook(0, "plan", "{name: a, hosts: m1, steps: [{id: first, FETCH}]}", "{name: b, hosts: m3, steps: [{id: send, SEND}]}",
 		"{name: c, hosts: m2, steps: [{id: second, FETCH}]}")
