@@ -128,9 +128,16 @@ func (a *RestoreDir) checkOrigin(ctx context.Context, p engine.Probe, origin str
 	return refusal.Of(display.Errorf("src: %s is the backup of %s, and not of %s; write %s", a.Src, origin, dest, "src: "+part))
 }
 
-// isEmpty reports whether a backup has nothing, or only the directory that each new file system has.
-func isEmpty(backup tree) bool {
-	return len(backup) == 0 || len(backup) == 1 && backup["lost+found"].Kind == record.Directory
+// isEmpty reports whether src has nothing but directories, as a mount point without its disk does.
+// That does not count if backup-dir has made it, because then its source had no files.
+func (a *RestoreDir) isEmpty(ctx context.Context, p engine.Probe, backup tree) (bool, error) {
+	for _, entry := range backup {
+		if entry.Kind != record.Directory {
+			return false, nil
+		}
+	}
+	isDescribed, err := backups.IsDescribed(ctx, p, a.Src)
+	return !isDescribed, err
 }
 
 // refuseEmpty returns the error for an empty src, or a warning if the run must go on.

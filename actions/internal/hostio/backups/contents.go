@@ -1,6 +1,8 @@
 package backups
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -62,6 +64,9 @@ func ReadContents(ctx context.Context, p engine.Probe, pattern string) ([]Conten
 	if err != nil {
 		return nil, err
 	}
+	if err := unredactDescriptions(ctx, p, files); err != nil {
+		return nil, err
+	}
 	marks, err := MarksAmong(ctx, p, files)
 	if err != nil {
 		return nil, err
@@ -117,6 +122,35 @@ func sortEntries(mark Mark, entries []engine.File) (contents Contents, others []
 		}
 	}
 	return contents, others
+}
+
+// unredactDescriptions gives the descriptions among some files their whole content.
+// A host takes a part of a path such as /srv/token=abc for a secret, and leaves it out.
+func unredactDescriptions(ctx context.Context, p engine.Probe, files []engine.File) (err error) {
+	for i, f := range files {
+		if !bytes.HasPrefix(f.Data, []byte(`{"source":"`)) {
+			continue
+		}
+		if files[i].Data, err = record.WholeContent(ctx, p, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// IsDescribed reports whether a directory is a copy that has its description, or is a link to one.
+func IsDescribed(ctx context.Context, p engine.Probe, dir string) (bool, error) {
+	dirs, err := p.ReadFiles(ctx, record.Pattern(path.Clean(dir)))
+	if err != nil || len(dirs) == 0 {
+		return false, err
+	}
+	files, err := p.ReadFiles(ctx, record.Pattern(record.DescriptionOf(cmp.Or(dirs[0].Target, dirs[0].Path))))
+	if err != nil || len(files) == 0 {
+		return false, err
+	}
+	err = unredactDescriptions(ctx, p, files)
+	_, isDescription := parseDescription(files[0])
+	return isDescription, err
 }
 
 // parseDescription returns the copy that a file describes, and whether it does describe one.

@@ -53,3 +53,17 @@ func TestWhatIsCertbooks(t *testing.T) {
 	}, paths)
 	require.ElementsMatch(t, []string{"own", id}, unshared)
 }
+
+func TestASourceMayLookLikeASecret(t *testing.T) {
+	for _, source := range []string{"/srv/token=abc", "/srv/password: x"} {
+		h, at := nodetest.TempHost(t)
+		backup := "/b/run/" + NameOf(source)
+		for name, text := range map[string]string{Marker: "", NameOf(source) + "/file": "", "." + NameOf(source) + ".json": `{"source":"` + source + `","run":"a"}`} {
+			nodetest.Put(t, at("/b/run/"+name), text, 0o600)
+		}
+		all, err := ReadContents(t.Context(), h, "/b/*")
+		require.NoError(t, err)
+		require.Equal(t, []string{backup}, all[0].Paths())
+		require.Equal(t, source, all[0].Copies[0].Description.Source)
+	}
+}

@@ -110,7 +110,7 @@ func readLists(ctx context.Context, p engine.Probe, name string, dirs []string) 
 	}
 	var changes []Change
 	for _, list := range lists {
-		data, err := wholeContent(ctx, p, list)
+		data, err := WholeContent(ctx, p, list)
 		if err != nil {
 			return nil, err
 		}
@@ -128,8 +128,8 @@ func readLists(ctx context.Context, p engine.Probe, name string, dirs []string) 
 
 func byOrder(a, b Change) int { return cmp.Compare(a.Order, b.Order) }
 
-// wholeContent returns the content of a file without secrets, even if it is large or has a path that looks like a secret.
-func wholeContent(ctx context.Context, p engine.Probe, f engine.File) ([]byte, error) {
+// WholeContent returns the content of a file without secrets, even if it is large or has a path that looks like a secret.
+func WholeContent(ctx context.Context, p engine.Probe, f engine.File) ([]byte, error) {
 	if f.Err == "" && int64(len(f.Data)) == f.Size && !bytes.Contains(f.Data, []byte("REDACTED")) {
 		return f.Data, nil
 	}

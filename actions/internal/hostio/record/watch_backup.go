@@ -49,7 +49,7 @@ const (
 func readBackups(ctx context.Context, p engine.Probe, patterns ...string) (backups []Backup, err error) {
 	files, err := p.ReadFiles(ctx, patterns...)
 	for _, f := range files {
-		data, err := wholeContent(ctx, p, f)
+		data, err := WholeContent(ctx, p, f)
 		if err != nil {
 			return nil, err
 		}
