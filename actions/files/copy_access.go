@@ -2,12 +2,17 @@ package files
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io/fs"
+	"os"
 	"path"
+	"path/filepath"
 
+	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/accounts"
 	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -34,7 +39,7 @@ func (a *CopyFile) chooseAccess(ctx context.Context, p engine.Probe, src source,
 	if !accounts.IsOpen(have.Mode) {
 		return nil
 	}
-	if a.To == "host" && a.isKubeconfig(src) {
+	if a.To == "host" && a.hasCredentials(src) {
 		if isClosed, err := closeInHome(ctx, p, have, d); isClosed || err != nil {
 			return err
 		}
@@ -45,6 +50,9 @@ func (a *CopyFile) chooseAccess(ctx context.Context, p engine.Probe, src source,
 	if isSecret, err := a.isSecret(ctx, p, src, isRewritten); !isSecret || err != nil {
 		return err
 	}
+	if isPublic, err := a.allCanRead(ctx, p, have); !isPublic || err != nil {
+		return err
+	}
 	if inrun.Of(p).MustGoOn() {
 		d.mode = have.Mode.Perm() &^ accessOfOthers
 		engine.Warn(ctx, display.Message("%s is closed to other users, because it gets a secret; check that its readers are in its group", d.path))
@@ -53,6 +61,32 @@ func (a *CopyFile) chooseAccess(ctx context.Context, p engine.Probe, src source,
 	leak := display.Errorf("dest: all users can read %s, which would have a private key, a token or a password; "+
 		"add mode: 0600 to the step, or 0640 for the file's group, or %04o if it is no secret", d.path, have.Mode.Perm())
 	return refusal.UntilEdited(leak)
+}
+
+// allCanRead reports whether all users can reach an open destination.
+func (a *CopyFile) allCanRead(ctx context.Context, p engine.Probe, have *engine.File) (bool, error) {
+	if a.To == "host" {
+		return accounts.AllCanRead(ctx, p, *have)
+	}
+	dir, err := filepath.EvalSymlinks(filepath.Dir(controller.Abs(a.Dest)))
+	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if info, err := os.Stat(dir); err != nil || info.Mode()&0o001 == 0 {
+			return false, err
+		}
+	}
+	return err == nil, err
+}
+
+// staysOpen reports whether a destination is all that the step asks for, but cannot be closed to other users.
+func (a *CopyFile) staysOpen(ctx context.Context, p engine.Probe, have *engine.File, differs mismatch, d destination) bool {
+	asksForAccess := a.Mode != "" || a.Owner != "" || a.Secret
+	switch {
+	case asksForAccess || differs.content != "" || differs.mode == "":
+		return false
+	case d.user != "":
+		return d.blocked != nil && differs.owner == ""
+	}
+	return lookup.CheckWritable(ctx, p, "dest", []string{cmp.Or(have.Target, d.path)}) != nil
 }
 
 // closeInHome closes a destination to other users if it is in a home directory.
@@ -72,24 +106,22 @@ func closeInHome(ctx context.Context, p engine.Probe, have *engine.File, d *dest
 	return true, nil
 }
 
-// isKubeconfig reports whether the source is a kubeconfig with a user, or will be one after an earlier step of a plan.
-func (a *CopyFile) isKubeconfig(src source) bool {
+// hasCredentials reports whether the source is a kubeconfig with a secret, or will be one after an earlier step of a plan.
+func (a *CopyFile) hasCredentials(src source) bool {
 	isOfKubeadm := a.From == "host" && alwaysHasKey(a.Src) && path.Ext(a.Src) == ".conf"
-	return a.Merge == "kubeconfig" || isOfKubeadm || len(usersIn(src.file.Data)) > 0
+	return a.Merge == "kubeconfig" || isOfKubeadm || len(usersIn(src.file.Data)) > 0 && a.anySecret(src.file)
 }
 
 // isSecret reports whether the source has something that other users must not read.
 //
 // A password is only recognized by its name, which also fits the line "passwd: files" of nsswitch.conf.
-// So it does not count if the step shows nothing new to anybody.
+// So it only counts if the step shows a file of the host to users who could not read it.
 func (a *CopyFile) isSecret(ctx context.Context, p engine.Probe, src source, isRewritten bool) (bool, error) {
-	switch looksSecret := a.anySecret(src.file); {
-	case a.knownSecret(src.file), a.hasPrivateKey(src), looksSecret && a.isKubeconfig(src):
+	switch {
+	case a.knownSecret(src.file), a.hasPrivateKey(src), a.anySecret(src.file) && a.hasCredentials(src):
 		return true, nil
-	case !looksSecret || !isRewritten:
+	case a.From == "controller" || !isRewritten || !a.anySecret(src.file):
 		return false, nil
-	case a.From == "controller":
-		return true, nil
 	}
 	isPublic, err := accounts.AllCanRead(ctx, p, *src.file)
 	return !isPublic, err
@@ -100,7 +132,7 @@ func (a *CopyFile) hasPrivateKey(src source) bool {
 	data := src.file.Data
 	switch {
 	case a.From == "controller":
-		return bytes.Contains(data, []byte("PRIVATE KEY-----"))
+		return controller.HasPrivateKey(data)
 	case src.isYetToBeMade():
 		return alwaysHasKey(a.Src)
 	}

@@ -2,9 +2,11 @@ package files
 
 import (
 	"cmp"
+	"encoding/base64"
 	"io/fs"
 	"os"
 	"path"
+	"strconv"
 	"testing"
 
 	"certbook/actions/internal/hostio/inrun"
@@ -44,27 +46,33 @@ func TestWhoCanReadACopy(t *testing.T) {
 		secret, isRepair       bool
 		isText, isEqual        bool
 	}{
-		"a key":                           {text: key, old: 0o644, want: refused},
-		"a key that is there already":     {text: key, isEqual: true, old: 0o644, want: refused},
-		"a key as a text":                 {text: key, isText: true, old: 0o644, want: refused},
-		"a key in a home":                 {text: key, dest: "/root/key", old: 0o644, want: refused},
-		"a key for a group":               {text: key, old: 0o640, want: 0o640},
-		"a key with a mode":               {text: key, mode: "0644", old: 0o644, want: 0o644},
-		"a key in a repair":               {text: key, isRepair: true, old: 0o644, want: 0o640},
-		"secret closes an open file":      {text: key, secret: true, old: 0o644, want: 0o600},
-		"secret keeps the group":          {text: key, secret: true, old: 0o640, want: 0o640},
-		"secret keeps a read-only file":   {text: key, secret: true, old: 0o400, want: 0o400},
-		"a kubeconfig":                    {text: kubeconfig, src: 0o644, old: 0o644, want: refused},
-		"a kubeconfig in a home":          {text: kubeconfig, dest: "/home/ops/admin.conf", old: 0o644, want: 0o600},
-		"a kubeconfig as a text":          {text: kubeconfig, isText: true, dest: "/root/.kube/config", old: 0o664, want: 0o600},
-		"a link into a home":              {text: kubeconfig, dest: "/root/config", link: "/srv/link", old: 0o644, want: 0o600},
-		"a link out of a home":            {text: kubeconfig, link: "/root/link", old: 0o644, want: refused},
-		"a password":                      {text: password, old: 0o644, want: refused},
-		"a password as a text":            {text: password, isText: true, old: 0o644, want: refused},
-		"a password in a closed folder":   {text: password, src: 0o644, dir: 0o700, old: 0o644, want: refused},
-		"a public file with such a name":  {text: nsswitch, src: 0o644, old: 0o644, want: 0o644},
-		"such a name that is there":       {text: nsswitch, isText: true, isEqual: true, old: 0o644, want: 0o644},
-		"a closed source without secrets": {text: "port: 1\n", old: 0o644, want: 0o644},
+		"a key":                            {text: key, old: 0o644, want: refused},
+		"a key that is there already":      {text: key, isEqual: true, old: 0o644, want: refused},
+		"a key as a text":                  {text: key, isText: true, old: 0o644, want: refused},
+		"a key in a home":                  {text: key, dest: "/root/key", old: 0o644, want: refused},
+		"a key for a group":                {text: key, old: 0o640, want: 0o640},
+		"a key with a mode":                {text: key, mode: "0644", old: 0o644, want: 0o644},
+		"a key in a repair":                {text: key, isRepair: true, old: 0o644, want: 0o640},
+		"secret closes an open file":       {text: key, secret: true, old: 0o644, want: 0o600},
+		"secret keeps the group":           {text: key, secret: true, old: 0o640, want: 0o640},
+		"secret keeps a read-only file":    {text: key, secret: true, old: 0o400, want: 0o400},
+		"a kubeconfig":                     {text: kubeconfig, src: 0o644, old: 0o644, want: refused},
+		"a kubeconfig in a home":           {text: kubeconfig, dest: "/root/admin.conf", old: 0o644, want: 0o600},
+		"a kubeconfig as a text":           {text: kubeconfig, isText: true, dest: "/root/.kube/config", old: 0o664, want: 0o600},
+		"a link into a home":               {text: kubeconfig, dest: "/root/config", link: "/srv/link", old: 0o644, want: 0o600},
+		"a link out of a home":             {text: kubeconfig, link: "/root/link", old: 0o644, want: refused},
+		"a password":                       {text: password, old: 0o644, want: refused},
+		"a text with such a name":          {text: "TOKEN=$(cat /etc/probe/token)\n" + nsswitch, isText: true, old: 0o755, want: 0o755},
+		"a text that names a key":          {text: "grep -- '-----BEGIN RSA PRIVATE KEY-----' f\n", isText: true, old: 0o755, want: 0o755},
+		"a key in a quoted text":           {text: strconv.Quote(key), isText: true, old: 0o644, want: refused},
+		"an encoded key as a text":         {text: "a: " + base64.StdEncoding.EncodeToString([]byte(key)), isText: true, old: 0o644, want: refused},
+		"a kubeconfig as a public text":    {text: kubeconfig, isText: true, old: 0o644, want: refused},
+		"a key into a closed folder":       {text: key, dest: "/etc/dest", dir: 0o750, old: 0o644, want: 0o644},
+		"a kubeconfig without credentials": {text: "kind: Config\nusers: [{name: a, user: {exec: {command: a}}}]\n", dest: "/root/config", old: 0o644, want: 0o644},
+		"a password in a closed folder":    {text: password, src: 0o644, dir: 0o700, old: 0o644, want: refused},
+		"a public file with such a name":   {text: nsswitch, src: 0o644, old: 0o644, want: 0o644},
+		"such a name that is there":        {text: nsswitch, isText: true, isEqual: true, old: 0o644, want: 0o644},
+		"a closed source without secrets":  {text: "port: 1\n", old: 0o644, want: 0o644},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -109,6 +117,33 @@ func TestWhoCanReadACopy(t *testing.T) {
 		})
 	}
 }
+
+func TestACopyThatCannotBeClosedStaysAsItIs(t *testing.T) {
+	const kubeconfig = "kind: Config\nusers:\n- name: admin\n  user:\n    token: abcdefgh\n"
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/root/config"), kubeconfig, 0o644)
+	look := func(text, mode string) (mismatch, error) {
+		nodetest.Put(t, at("/src"), text, 0o600)
+		a := copyOf("/src", "config")
+		a.Mode = mode
+		src, err := a.source(t.Context(), h)
+		require.NoError(t, err)
+		_, differs, err := a.look(t.Context(), asItself{h}, src, &destination{path: "/root/config", user: "root", blocked: fs.ErrPermission})
+		return differs, err
+	}
+	differs, err := look(kubeconfig, "")
+	require.NoError(t, err)
+	require.Zero(t, differs)
+	_, err = look(kubeconfig, "0600")
+	require.ErrorIs(t, err, fs.ErrPermission)
+	_, err = look(kubeconfig+"# new\n", "")
+	require.ErrorIs(t, err, fs.ErrPermission)
+}
+
+// asItself is a host that does not change its user, which needs root.
+type asItself struct{ engine.Probe }
+
+func (p asItself) LookAs(string) engine.Probe { return p }
 
 func TestAFetchedSecretKeepsAClosedMode(t *testing.T) {
 	h, at := nodetest.TempHost(t)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/hostio/accounts"
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
@@ -84,9 +85,10 @@ created, with mode 0755, or 0700 with users. In the home directory of owner, the
 belong to that user, if the user could have made them.
 
 No secret goes into a file that all users can read, unless mode says so. A
-kubeconfig in a home directory gets mode 0600, and goes to that user if root owns
-it. Any other such step is refused, unless it has secret: true. Certbook cannot see
-a secret in an archive, or in a file of the host that is larger than 1 MiB.
+kubeconfig with credentials in a person's home directory gets mode 0600, and goes to
+that user if root owns it. Any other such step is refused, unless it has secret:
+true. Certbook cannot see a secret in an archive, or in a file of the host that is
+larger than 1 MiB.
 
 A step is also refused if it creates a second manifest of a static pod, unless the
 name begins with a dot. So is a fetch that overwrites another host's different file,
@@ -252,10 +254,14 @@ func (a *CopyFile) look(ctx context.Context, p engine.Probe, src source, d *dest
 		return have, mismatch{}, err
 	}
 	differs, err = a.mismatchOnHost(ctx, p, src, have, d)
-	if err == nil && !differs.isEmpty() {
-		err = d.blocked
+	if err != nil || differs.isEmpty() {
+		return have, differs, err
 	}
-	return have, differs, err
+	if a.staysOpen(ctx, p, have, differs, *d) {
+		accounts.WarnStaysOpen(ctx, *have)
+		return have, mismatch{}, nil
+	}
+	return have, differs, d.blocked
 }
 
 // readFile is node.ReadFile, but a file that is too large to be read only has no Data, unless that

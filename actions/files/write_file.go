@@ -32,9 +32,9 @@ func WriteFileSpec() engine.Spec {
 In the home directory of owner, they belong to that user, as with copy-file.
 
 As in all arguments, ${...} is replaced by its value, even in an included file; $${
-is a literal ${. Secret variables are allowed. As with copy-file, no secret goes
-into a file that all users can read unless mode says so, and no second manifest of a
-static pod is created.`,
+is a literal ${. Secret variables are allowed. No such variable, private key or
+kubeconfig with credentials goes into a file that all users can read, unless mode
+says so. As with copy-file, no second manifest of a static pod is created.`,
 		Example: `- id: greeting
   action: write-file
   with:

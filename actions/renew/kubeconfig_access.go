@@ -1,12 +1,14 @@
 package renew
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
 
 	"certbook/actions/internal/hostio/accounts"
 	"certbook/actions/internal/hostio/inrun"
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -32,11 +34,18 @@ func (a *GenKubeconfig) checkAccess(ctx context.Context, p engine.Probe, old exi
 	}
 	closed, isInHome, err := accounts.CloseInHome(ctx, p, engine.File(old.file))
 	getsKey := len(res.Changes) > 0 && !a.onlyCAIsWrong && !a.onlyServerDiffers
+	isPublic := false
+	if err == nil && !isInHome && getsKey {
+		isPublic, err = accounts.AllCanRead(ctx, p, engine.File(old.file))
+	}
 	switch {
 	case err != nil:
 		return err
+	case isInHome && len(res.Changes) == 0 && lookup.CheckWritable(ctx, p, "path", []string{cmp.Or(old.file.Target, a.path())}) != nil:
+		accounts.WarnStaysOpen(ctx, engine.File(old.file))
+		return nil
 	case isInHome:
-	case !getsKey:
+	case !isPublic:
 		return nil
 	case inrun.Of(p).MustGoOn():
 		closed.Mode = old.file.Mode.Perm() &^ 0o007

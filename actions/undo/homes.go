@@ -4,15 +4,14 @@ import (
 	"context"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
+	"certbook/actions/internal/hostio/accounts"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
-	"certbook/schema/lazy"
 )
 
 // People edit the files in their home directories at any time, so that must not block a rollback. The record only names
@@ -33,7 +32,7 @@ func readHomes(ctx context.Context, p engine.Probe, files []record.History) (hom
 	if len(names) == 0 {
 		return nil, nil
 	}
-	local, err := record.ReadFiles(ctx, p, []string{"/etc/passwd", "/etc/login.defs"})
+	local, err := record.ReadFiles(ctx, p, []string{"/etc/passwd", accounts.LoginDefs})
 	if err != nil {
 		return nil, err
 	}
@@ -43,8 +42,8 @@ func readHomes(ctx context.Context, p engine.Probe, files []record.History) (hom
 	slices.Sort(names)
 	names = slices.Compact(names)
 	remote, _ := p.Query(lookUp, engine.Command{Argv: append([]string{"getent", "passwd", "--"}, names...)})
-	accounts := string(local["/etc/passwd"].Data) + "\n" + string(remote.Stdout)
-	all := parseHomes(accounts, local["/etc/login.defs"].Data)
+	passwd := string(local["/etc/passwd"].Data) + "\n" + string(remote.Stdout)
+	all := parseHomes(passwd, local[accounts.LoginDefs].Data)
 	if err := all.addUnlisted(ctx, p, names); err != nil {
 		return nil, err
 	}
@@ -93,27 +92,11 @@ func likelyUsers(f record.History) []string {
 	return strings.FieldsFunc(owner+path.Dir(f.Name)+path.Dir(f.Now.Path), func(r rune) bool { return r == '/' })
 }
 
-// uidMin matches the line of login.defs with the first UID that is no system account.
-var uidMin = lazy.Regexp(`(?m)^\s*UID_MIN\s+(\d+)`)
-
 // parseHomes reads accounts in the format of /etc/passwd.
-func parseHomes(accounts string, loginDefs []byte) homes {
-	firstUID := 1000
-	if match := uidMin().FindSubmatch(loginDefs); match != nil {
-		firstUID, _ = strconv.Atoi(string(match[1])) // It only has digits.
-	}
+func parseHomes(passwd string, loginDefs []byte) homes {
 	all := homes{}
-	for line := range strings.Lines(accounts) {
-		words := strings.Split(strings.TrimSpace(line), ":")
-		if len(words) != 7 {
-			continue
-		}
-		uid, err := strconv.Atoi(words[2])
-		home, shell := path.Clean(words[5]), path.Base(words[6])
-		isSystemAccount := err != nil || 0 < uid && uid < firstUID || words[0] == "etcd" // A plain useradd gives it a high UID.
-		canLogIn := shell != "nologin" && shell != "false"
-		isSystemDirectory := path.Dir(home) == "/" || record.IsWithin(home, "/var/lib") || record.IsWithin(home, "/etc")
-		all[home] = all[home] || !isSystemAccount && canLogIn && !isSystemDirectory
+	for _, account := range accounts.Parse(passwd, loginDefs) {
+		all[account.Home] = all[account.Home] || account.IsPerson
 	}
 	return all
 }

@@ -23,16 +23,22 @@ var (
 
 // Home returns the home directory of a user, or "" if the host has no such user.
 func Home(ctx context.Context, p engine.Probe, user string) (string, error) {
-	out, err := p.Query(ctx, engine.Command{Argv: []string{"getent", "passwd", "--", user}})
-	if errors.As(err, new(*engine.ExitError)) {
-		return "", nil
-	}
+	entry, err := lookUp(ctx, p, user)
 	const homeField = 5
-	fields := strings.Split(string(out.Stdout), ":")
+	fields := strings.Split(entry, ":")
 	if err != nil || len(fields) <= homeField || !path.IsAbs(fields[homeField]) {
 		return "", err
 	}
 	return fields[homeField], nil
+}
+
+// lookUp returns the line of a user in the format of /etc/passwd, or "" if the host has no such user.
+func lookUp(ctx context.Context, p engine.Probe, user string) (string, error) {
+	out, err := p.Query(ctx, engine.Command{Argv: []string{"getent", "passwd", "--", user}})
+	if errors.As(err, new(*engine.ExitError)) {
+		return "", nil
+	}
+	return string(out.Stdout), err
 }
 
 // MayBecomeRoot reports whether a user can log in, and sudo or doas gives that user a shell as root. A rule for

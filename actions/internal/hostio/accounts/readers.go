@@ -9,6 +9,7 @@ import (
 
 	"certbook/actions/internal/hostio/record"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // This file finds out who can read a file of a host.
@@ -26,7 +27,7 @@ func AllCanRead(ctx context.Context, p engine.Probe, file engine.File) (bool, er
 	return err == nil && !slices.ContainsFunc(dirs, isClosed), err
 }
 
-// CloseInHome returns the options that close an open file to other users, if it is in a home directory.
+// CloseInHome returns the options that close an open file to other users, if it is in the home directory of a person.
 //
 // A file that root has left in the home of another user goes to that user, who could no longer read it otherwise.
 func CloseInHome(ctx context.Context, p engine.Probe, file engine.File) (closed engine.FileOptions, isInHome bool, err error) {
@@ -35,33 +36,57 @@ func CloseInHome(ctx context.Context, p engine.Probe, file engine.File) (closed 
 		return closed, false, err
 	}
 	for _, dir := range dirs {
-		isInHome, err = isHome(ctx, p, dir)
+		resident, err := residentOf(ctx, p, dir)
 		if err != nil {
 			return closed, false, err
 		}
-		if !isInHome {
+		if !resident.IsPerson {
 			continue
 		}
 		closed.Mode = 0o600
-		if file.UID == 0 && dir.UID != 0 {
-			closed.Owner = strconv.Itoa(dir.UID)
+		if file.UID == 0 && resident.UID != 0 {
+			closed.Owner = strconv.Itoa(resident.UID)
 		}
 		return closed, true, nil
 	}
 	return closed, false, nil
 }
 
-// isHome reports whether a directory is in one of the usual places for a home, or is the home of its owner.
-func isHome(ctx context.Context, p engine.Probe, dir engine.File) (bool, error) {
-	if dir.Path == "/root" || path.Dir(dir.Path) == "/home" {
-		return true, nil
+// WarnStaysOpen says that a file is not closed to other users, because it cannot be written.
+func WarnStaysOpen(ctx context.Context, file engine.File) {
+	engine.Warn(ctx, display.Message("%s keeps the mode %04o, which is open to other users, because it is not writable; give it mode 0600",
+		file.Path, file.Mode.Perm()))
+}
+
+// residentOf returns the account whose home a directory is, or else a zero one.
+func residentOf(ctx context.Context, p engine.Probe, dir engine.File) (Account, error) {
+	if dir.Path == "/root" {
+		return Account{IsPerson: true}, nil
 	}
-	home, err := Home(ctx, p, strconv.Itoa(dir.UID))
-	if home == "" {
-		return false, err
+	isInUsualPlace := path.Dir(dir.Path) == "/home"
+	users := []string{strconv.Itoa(dir.UID)}
+	if isInUsualPlace { // Root may own the home of another user.
+		users = append(users, path.Base(dir.Path))
 	}
-	found, err := p.ReadFiles(ctx, record.Pattern(home))
-	return len(found) > 0 && realPath(found[0]) == dir.Path, err
+	isKnown := dir.UID == 0
+	for _, user := range users {
+		entry, err := lookUp(ctx, p, user)
+		if err != nil {
+			return Account{}, err
+		}
+		for _, account := range Parse(entry, nil) {
+			isKnown = true
+			homes, err := p.ReadFiles(ctx, record.Pattern(account.Home))
+			if err != nil {
+				return Account{}, err
+			}
+			if len(homes) > 0 && realPath(homes[0]) == dir.Path {
+				settings, err := record.ReadFiles(ctx, p, []string{LoginDefs})
+				return Parse(entry, settings[LoginDefs].Data)[0], err
+			}
+		}
+	}
+	return Account{UID: dir.UID, IsPerson: isInUsualPlace && !isKnown}, nil // The directory service may be down.
 }
 
 // directoriesAbove returns the directories on the real path of a file, without the root directory.
