@@ -87,16 +87,18 @@ copy of the CA is damaged, foreign or outdated, only that is replaced, for which
 CA key is not needed. The same goes for another server.
 
 The node's own kubeconfigs, such as admin.conf, keep their users. Another
-client_name needs a path.
+client_name needs a path, and so do organizations that make admin.conf or
+super-admin.conf no administrator's. With a name of your own, the step must have
+organizations if the existing certificate of that user has groups; [] means none.
 
 In a file with several users or clusters, in YAML or JSON, only the step's own entry
 changes. That is the user whose certificate has the common name and is signed by
 this cluster's CA. If the step cannot tell which entry is its own, or cannot edit
 it, it fails. A token beside the certificate stays.
 
-A file in a home directory that all users can read gets mode 0600, and goes to that
-user if root owns it. Elsewhere, the step refuses to put a new key into such a file,
-unless that is one of kubeadm's own.
+A file in a person's home directory that is open to all users gets mode 0600, and
+goes to that user if root owns it. Elsewhere, the step refuses to put a new key into
+a file that all users can read, unless that is one of kubeadm's own.
 
 For kubelet, the node's name is taken from the existing certificate, never from
 the hostname. If kubelet.conf embeds a certificate or refers to another one, but
@@ -162,6 +164,9 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	if err := cmp.Or(a.checkKeepsUser(old, layout), a.checkServerFits(layout)); err != nil {
 		warnings, err := refuseNewRun(p, err)
 		return engine.Result{Warnings: warnings}, err
+	}
+	if err := a.checkKeepsGroups(ctx, p, old); err != nil {
+		return engine.Result{}, err
 	}
 	res, err := a.checkExisting(ctx, p, old, layout, now)
 	if err != nil {

@@ -3,12 +3,15 @@ package renew
 import (
 	"cmp"
 	"context"
+	"crypto/x509/pkix"
+	"encoding/json"
 	"fmt"
 	"net"
 	"path"
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/refusal"
@@ -63,6 +66,40 @@ func (a *GenKubeconfig) checkKeepsUser(old existingKubeconfig, layout kube.Layou
 		}
 	}
 	return nil
+}
+
+// checkKeepsGroups refuses to take away groups unless the step clearly asks for that. A run that must go on keeps them.
+func (a *GenKubeconfig) checkKeepsGroups(ctx context.Context, p engine.Probe, old existingKubeconfig) error {
+	var subject pkix.Name
+	if leaf := old.client.Leaf(); leaf != nil {
+		subject = leaf.Subject
+	}
+	var loss error
+	switch {
+	case a.Organizations == nil && subject.CommonName == a.ClientName && a.hasOtherGroups(subject):
+		list, _ := json.Marshal(asSet(subject.Organization)) // Texts always can be encoded.
+		loss = display.Errorf("organizations: the user %s in %s would lose all groups; "+
+			"add organizations: %s to keep them, or organizations: [] for none", a.ClientName, a.path(), string(list))
+	case a.demotesAdmin(subject):
+		loss = display.Errorf("organizations: %s belongs to this node, whose administrator would lose all rights; "+
+			"set path to another file, or leave organizations out", a.path())
+	default:
+		return nil
+	}
+	if !inrun.Of(p).MustGoOn() {
+		return refusal.UntilEdited(refusal.Of(loss, a.path()))
+	}
+	a.Organizations = subject.Organization
+	engine.Warn(ctx, display.Message("%s keeps its groups, because this run must not take away any rights", a.path()))
+	return nil
+}
+
+// demotesAdmin reports whether the node's own administrator would get other groups, none of which has all rights.
+func (a *GenKubeconfig) demotesAdmin(old pkix.Name) bool {
+	isOfNode := a.Path == "" && (a.Name == "admin" || a.Name == "super-admin")
+	hasAllRights := slices.Contains(a.Organizations, "system:masters") || slices.Contains(a.Organizations, "kubeadm:cluster-admins")
+	isThere := old.CommonName != "" && !a.hasOtherGroups(old)
+	return isOfNode && a.Organizations != nil && !hasAllRights && !isThere
 }
 
 // usualUserOf returns the argument name for one of the node's own kubeconfigs, and the user that kubeadm gives it.

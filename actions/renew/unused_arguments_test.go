@@ -41,7 +41,7 @@ func TestArgumentThatCannotHoldOnlyStopsANewRun(t *testing.T) {
 		"a server on two lines":       {foldServer, &GenKubeconfig{Name: "admin", Server: "https://new"}, "config set-cluster"},
 		"no rotation, and no CA key":  {(*fakeMaster).loseKeyOfCA, &GenKubeconfig{Name: kubelet}, "the key of the CA is not on this host"},
 		"groups of another issuer": {
-			(*fakeMaster).putAdminOfCorp, &GenKubeconfig{Name: "admin", Organizations: []string{"viewers"}, operator: yes}, "so it is not replaced",
+			(*fakeMaster).putAdminOfCorp, &GenKubeconfig{Name: "admin", Path: admin, Organizations: []string{"viewers"}, operator: yes}, "so it is not replaced",
 		},
 		"a validity of another issuer": {
 			(*fakeMaster).putAdminOfCorp, &RenewCerts{Names: []string{"admin.conf"}, Validity: days(730), External: "fail", operator: yes}, "set external: skip",
@@ -60,6 +60,39 @@ func TestArgumentThatCannotHoldOnlyStopsANewRun(t *testing.T) {
 			res := m.check(c.step)
 			require.Empty(t, res.Changes)
 			require.NotZero(t, len(res.Warnings)+len(res.Findings))
+		})
+	}
+}
+
+func TestGroupsAreOnlyTakenAwayOnPurpose(t *testing.T) {
+	const user, admins = "kubernetes-admin", "kubeadm:cluster-admins"
+	viewers := []string{"viewers"}
+	for name, c := range map[string]struct {
+		step    GenKubeconfig
+		refused string
+	}{
+		"a name of the user's": {step: GenKubeconfig{Name: "root", ClientName: user}, refused: `add organizations: ["` + admins + `"] to`},
+		"with an empty list":   {step: GenKubeconfig{Name: "root", ClientName: user, Organizations: []string{}}},
+		"the node's own file":  {step: GenKubeconfig{Name: "admin", Organizations: viewers}, refused: "would lose all rights"},
+		"with all rights":      {step: GenKubeconfig{Name: "admin", Organizations: []string{"viewers", admins}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newFakeMaster(t)
+			m.putKubeconfig(c.step.path(), m.issue(user, 100))
+			res, err := c.step.Check(t.Context(), m)
+			if c.refused == "" {
+				require.NoError(t, err)
+				require.Len(t, res.Changes, 1)
+				return
+			}
+			require.ErrorContains(t, err, c.refused)
+
+			m.mustGoOn = true
+			m.putKubeconfig(c.step.path(), m.issue(user, -1))
+			require.Len(t, m.check(&c.step).Changes, 1)
+			subject, err := c.step.subject(existingKubeconfig{}, kube.Layout{}, m.facts().version)
+			require.NoError(t, err)
+			require.Equal(t, []string{admins}, subject.Organization)
 		})
 	}
 }

@@ -7,11 +7,14 @@
     judge: subject_is etc/kubernetes/ci.conf CN=ci,O=viewers
     then:
       with: {name: ci, client_name: ci}
-      warns: any copy of the old /etc/kubernetes/ci.conf keeps the groups ["viewers"]
-      judge: subject_is etc/kubernetes/ci.conf CN=ci
+      refused: 'add organizations: ["viewers"] to keep them'
       then:
-        with: {name: ci, client_name: jane, organizations: [], signer: certbook}
-        judge: subject_is etc/kubernetes/ci.conf CN=jane
+        with: {name: ci, client_name: ci, organizations: []}
+        warns: any copy of the old /etc/kubernetes/ci.conf keeps the groups ["viewers"]
+        judge: subject_is etc/kubernetes/ci.conf CN=ci
+        then:
+          with: {name: ci, client_name: jane, organizations: [], signer: certbook}
+          judge: subject_is etc/kubernetes/ci.conf CN=jane
 - name: groups in any order, and twice
   full: true
   with: {name: ci, client_name: ci, organizations: [b, a, b]}
@@ -103,6 +106,10 @@
   with: {name: ci, client_name: ci, path: /srv/link}
   judge: test -L srv/link; subject_is srv/real CN=ci
 - {name: an open file, given: put srv/ci damaged, with: {name: ci, client_name: ci, path: /srv/ci}, refused: sudo chmod o= /srv/ci}
+- name: an open file in a closed directory
+  given: put srv/closed/ci damaged; chmod 700 srv/closed
+  with: {name: ci, client_name: ci, path: /srv/closed/ci}
+  judge: stat_is %a srv/closed/ci 644; subject_is srv/closed/ci CN=ci
 - name: an open file in a home
   full: true
   given: put home/ops/.kube/config damaged
