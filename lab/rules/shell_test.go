@@ -109,7 +109,6 @@ var byLine = map[string]string{
 	"actions/object/record.go readRecord":                         "three fixed words, and numbers in a directory of root's",
 	"actions/internal/hostio/backups/identity.go parseIdentity":   "a hash, a number, and a name without spaces",
 	"actions/internal/hostio/backups/contents.go HasOnlyContents": "numbers",
-	"actions/internal/hostio/accounts/accounts.go Home":           "the fields of an entry of passwd",
 	"actions/gate/obstacles.go obstacles":                         "numbers, and command lines without newlines",
 	"actions/gate/preflight.go judge":                             "numbers, and paths of root's",
 	"actions/restart/restart_service.go notFound":                 "names of units",
