@@ -37,7 +37,7 @@ func TestAPlanFailsForWhatNoEarlierStepCanMend(t *testing.T) {
 		"another file is written":        {[]string{writesOtherFile, checkNeedsFile}, "failed"},
 		"a file below it is written":     {[]string{writesFile, checkNeedsFile}, "pending"},
 		"a command runs":                 {[]string{runsCommand, checkNeedsFile}, "pending"},
-		"a harmless command runs":        {[]string{runsHarmless, checkNeedsFile}, "failed"},
+		"a harmless command runs":        {[]string{runsHarmless, checkNeedsFile}, "pending"},
 		"a change names no file":         {[]string{writesNoFile, checkNeedsFile}, "pending"},
 		"only other arguments help":      {[]string{runsCommand, "{id: z, action: picky, with: {key: z, fails: check}}"}, "failed"},
 		"any error follows a restart":    {[]string{restarts, "{id: z, action: picky, with: {key: z, fails: check, unmarked: true}}"}, "pending"},

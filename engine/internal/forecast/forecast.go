@@ -28,7 +28,7 @@ type Host struct {
 	regularFiles []File          // No step that may write anything has followed these.
 
 	hasOtherChanges bool
-	hasBlindWriter  bool   // A step that changes this host may write anything.
+	hasBlindWriter  bool   // A harmless command, or a step that changes this host, may write anything.
 	lastCommand     string // It is the last command that is not harmless.
 	unknownFrom     string
 }
@@ -67,7 +67,7 @@ func (h *Host) Add(step Step) {
 	}
 	if step.mayWriteAnything() {
 		h.regularFiles = nil
-		h.hasBlindWriter = h.hasBlindWriter || step.ChangesHost
+		h.hasBlindWriter = h.hasBlindWriter || step.ChangesHost || step.IsHarmless
 		run.blindWriters = append(run.blindWriters, step.ID)
 	}
 	if step.hidesLaterSteps() {
