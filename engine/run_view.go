@@ -31,6 +31,8 @@ func (v stepView) IsPlan() bool   { return v.s.plan.Run.Plan || v.s.isAhead }
 func (v stepView) IsAhead() bool  { return v.s.isAhead }
 func (v stepView) IsRepair() bool { return v.s.isRepair }
 
+func (v stepView) IsBuiltIn() bool { return v.s.step.isBuiltIn() }
+
 func (v stepView) MustGoOn() bool {
 	s := v.s
 	isRepair := s.isRepair || s.plan.isRepair
@@ -102,27 +104,55 @@ func (v stepView) SoFar() (took time.Duration, changes []Change) {
 	return took, changes
 }
 
-func (v stepView) SinceFirstProgram() (ago time.Duration, hasRun bool) {
+func (v stepView) TimesOfPrograms() (periods []contract.Period) {
 	s := v.s
 	if s.replay == nil { // A plan runs none.
-		return 0, false
+		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var steps []*StepReport
+	attempts := map[string][]*StepReport{}
 	for _, result := range s.replay.log.host(s.h.name).results {
-		if result.run != s.plan.Run.ID {
-			steps = append(steps, &result.StepReport)
-		}
+		attempts[result.run] = append(attempts[result.run], &result.StepReport)
 	}
-	for _, step := range append(steps, s.h.reports...) {
+	attempts[s.plan.Run.ID] = s.h.reports
+
+	mayHaveWritten := func(step *StepReport) bool {
 		isProgram := s.plan.registry[step.Action].Watch != nil || s.actions[step.Action].Watch != nil
 		isHere := step.On == "" || step.On == s.h.name
-		if isProgram && isHere && step.Effect != Reads && step.Status != StatusSkipped && !step.Started.IsZero() {
-			return s.Now().Sub(step.Started), true
+		return isProgram && isHere && step.Effect != Reads && step.Status != StatusSkipped && !step.Started.IsZero()
+	}
+	now := s.Now()
+	for run, steps := range attempts {
+		first := slices.IndexFunc(steps, mayHaveWritten)
+		if first < 0 {
+			continue
+		}
+		period := contract.Period{BeganAgo: now.Sub(steps[first].Started)}
+		if last := steps[len(steps)-1]; run != s.plan.Run.ID {
+			period.EndedAgo = now.Sub(last.Started) - last.Duration
+		}
+		periods = append(periods, period)
+	}
+	return periods
+}
+
+func (v stepView) AfterLastProgram() (changes []Change) {
+	s := v.s
+	for i := range s.plan.Plays {
+		play := &s.plan.Plays[i]
+		for _, step := range stepsOn(s.h.name, play.Steps, play.Finally) {
+			s.mu.Lock()
+			status := s.ownResult(s.h.name, step.ID).status
+			changes = append(changes, s.changesOf(s.h.name, step.ID)...)
+			s.mu.Unlock()
+			hasRunProgram := step.spec.Watch != nil && status != StatusNotRun && status != StatusSkipped
+			if hasRunProgram && s.newStepRun(play, step, s.h).bound().effect != Reads {
+				changes = nil
+			}
 		}
 	}
-	return 0, false
+	return changes
 }
 
 func (v stepView) HasFinding(code, component string) bool {

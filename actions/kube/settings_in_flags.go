@@ -16,7 +16,7 @@ type SettingsFile struct {
 }
 
 // SettingsFiles returns the files in the flags of a component that [Layout.Reads] does not have. It adds the
-// configuration files that those refer to, and the ones that the pod mounts singly. Some of the paths may be directories.
+// configuration files that those refer to. Some of the paths may be directories.
 func (l Layout) SettingsFiles(m Manifest) (files []SettingsFile) {
 	credentials := l.Reads(m)
 	add := func(file SettingsFile) {
@@ -46,11 +46,6 @@ func (l Layout) SettingsFiles(m Manifest) (files []SettingsFile) {
 	configurations, _ := l.configurations(m)
 	for _, name := range configurations {
 		add(SettingsFile{Path: name})
-	}
-	for _, name := range m.HostPaths {
-		if IsNamedLikeConfig(name) {
-			add(SettingsFile{Path: name})
-		}
 	}
 	return files
 }

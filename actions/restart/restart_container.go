@@ -26,7 +26,7 @@ type RestartContainer struct {
 	Components   []string        `yaml:"components" default:"[etcd, kube-apiserver, kube-controller-manager, kube-scheduler]" doc:"the components to restart, in this order"`
 	Method       string          `yaml:"method" default:"auto" enum:"auto|container|manifest|none" doc:"container stops the container; manifest moves the manifest; auto uses container if a container tool is available, otherwise manifest; none restarts nothing"`
 	All          bool            `yaml:"all" doc:"also restart components that reload changed files by themselves: etcd, and kube-apiserver from 1.26.2"`
-	Others       bool            `yaml:"others" doc:"then also restart other running static pods, such as kube-vip, that still use an old file"`
+	Others       bool            `yaml:"others" doc:"then also restart other running static pods, such as kube-vip, that still use an old certificate, key or kubeconfig"`
 	Force        bool            `yaml:"force" doc:"also restart components that were started after their files were written"`
 	Grace        schema.Duration `yaml:"grace" default:"5s" waits:"12" doc:"with the container method: how long a container may take to stop before it is killed (at least 30s for etcd); an API server finishes its requests quickly, but waits for watches the whole time"`
 	Wait         schema.Duration `yaml:"wait" default:"3m" waits:"24" doc:"how long to wait until a new container is healthy"`
@@ -88,12 +88,14 @@ certificate for kubelets within five minutes. These two are restarted only if th
 still serve an old certificate after that. Because only the current state matters,
 a run after a crash makes up for missed restarts, and nothing is restarted twice.
 
-A component is also restarted for any other file in its flags, such as an audit
-policy, if this run has written or restored it. A rollback makes one exception: an
-older encryption config may lack a key, so it only reports that file.
+One that is listed in components is also restarted for any other file in its
+flags, such as an audit policy, if this run has written or restored it. A rollback
+makes one exception: an older encryption config may lack a key, so it only reports
+that file. The built-in playbooks only report a file that a command has written.
 
 If no step restarts a static pod that uses a replaced file, that is a finding at
-the end of the run. With the method none, the restarts are left to you.
+the end of the run. With the method none, the restarts are left to you. Outside
+the control plane, settings are not reported if a command may have reloaded them.
 
 At startup, kube-apiserver also generates a loopback certificate, which it keeps
 only in memory: for 365 days up to 1.32, for three years from 1.33. Once that has
@@ -301,11 +303,7 @@ func (a *RestartContainer) others(ctx context.Context, p engine.Probe, layout ku
 			continue
 		}
 		containers := running.Of(m.Component)
-		if len(containers) == 0 {
-			continue
-		}
-		started := containers[0].StartedAt
-		if a.older(ctx, p, layout, m, started) != "" || a.olderThanSettings(ctx, p, m, started) != "" {
+		if len(containers) > 0 && a.older(ctx, p, layout, m, containers[0].StartedAt) != "" {
 			names = append(names, m.Component)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/hostio/age"
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -24,7 +23,7 @@ type writtenSetting struct {
 }
 
 // writtenSettings returns those files of some static pods, by component.
-func writtenSettings(ctx context.Context, p engine.Probe, layout kube.Layout, pods []kube.Manifest) (map[string][]writtenSetting, error) {
+func writtenSettings(ctx context.Context, p engine.Probe, signs writes, layout kube.Layout, pods []kube.Manifest) (map[string][]writtenSetting, error) {
 	var names, mayBeOutputs []string
 	for _, m := range pods {
 		for _, setting := range layout.SettingsFiles(m) {
@@ -34,7 +33,7 @@ func writtenSettings(ctx context.Context, p engine.Probe, layout kube.Layout, po
 			}
 		}
 	}
-	written, err := writtenFiles(ctx, p, names, mayBeOutputs)
+	written, err := writtenFiles(ctx, p, signs, names, mayBeOutputs)
 	if len(written) == 0 {
 		return nil, err
 	}
@@ -58,15 +57,18 @@ func isCertificateOrKey(file kube.File) bool {
 	return hasSuchName || wasOnlyPrivateKey || isKubeconfig || bytes.HasPrefix(text, []byte("-----BEGIN "))
 }
 
-// findSettings notes the written files of the static pods that the step may restart.
+// findSettings notes the written files of the static pods that the step names.
 func (a *RestartContainer) findSettings(ctx context.Context, p engine.Probe, layout kube.Layout) (err error) {
 	var pods []kube.Manifest
 	for _, m := range layout.Pods.Manifests {
-		if slices.Contains(a.Components, m.Component) || a.Others && isOtherPod(m) {
+		if slices.Contains(a.Components, m.Component) {
 			pods = append(pods, m)
 		}
 	}
-	a.settings, err = writtenSettings(ctx, p, layout, pods)
+	// A date does not show who has written a file. That is too little for a restart that the user has not asked for.
+	signs := allWrites(p)
+	signs.trustsDates = !inrun.Of(p).IsBuiltIn() || inrun.Of(p).HasAction("undo-run")
+	a.settings, err = writtenSettings(ctx, p, signs, layout, pods)
 	return err
 }
 
@@ -77,7 +79,7 @@ func (a *RestartContainer) olderThanSettings(ctx context.Context, p engine.Probe
 	}
 	for _, setting := range a.settings[m.Component] {
 		switch {
-		case age.OfProcess(ctx, p, started, setting.file) != age.Older:
+		case !hasOldVersion(ctx, p, started, setting.file):
 		case !setting.HasEncryptionKeys || !a.isInRollback(p):
 			return olderThan(setting.Path, setting.file)
 		case a.following && !setting.Live: // After 'certbook rollback', it is a finding; see stale_pods.go.

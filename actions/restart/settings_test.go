@@ -13,6 +13,7 @@ import (
 	"certbook/actions/internal/hostio/inrun"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
+	"certbook/internal/contract"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -25,14 +26,21 @@ type hostInRun struct {
 	changes  []engine.Change
 	mustGoOn bool
 	program  time.Time // The first command has started at this time.
+	ended    time.Time // Its attempt has ended at this time, unless that is zero.
 }
 
 func (h hostInRun) RunView() inrun.View                     { return h }
 func (h hostInRun) SoFar() (time.Duration, []engine.Change) { return 0, h.changes }
 func (h hostInRun) MustGoOn() bool                          { return h.mustGoOn }
 
-func (h hostInRun) SinceFirstProgram() (time.Duration, bool) {
-	return time.Since(h.program), !h.program.IsZero()
+func (h hostInRun) TimesOfPrograms() []contract.Period {
+	switch {
+	case h.program.IsZero():
+		return nil
+	case h.ended.IsZero():
+		return []contract.Period{{BeganAgo: time.Since(h.program)}}
+	}
+	return []contract.Period{{BeganAgo: time.Since(h.program), EndedAgo: time.Since(h.ended)}}
 }
 
 // afterSteps is a node in a run that has written some files, and whose playbook has some actions.
@@ -40,6 +48,8 @@ type afterSteps struct {
 	*nodetest.FakeNode
 	inrun.Outside
 	written, actions []string
+
+	isBuiltIn, endsWithCommand bool
 }
 
 func (n afterSteps) RunView() inrun.View        { return n }
@@ -52,12 +62,29 @@ func (n afterSteps) SoFar() (_ time.Duration, changes []engine.Change) {
 	return 0, changes
 }
 
+func (n afterSteps) IsBuiltIn() bool { return n.isBuiltIn }
+
+func (n afterSteps) TimesOfPrograms() []contract.Period {
+	if !n.endsWithCommand {
+		return nil
+	}
+	return []contract.Period{{BeganAgo: time.Second}}
+}
+
+func (n afterSteps) AfterLastProgram() (changes []engine.Change) {
+	if !n.endsWithCommand {
+		_, changes = n.SoFar()
+	}
+	return changes
+}
+
 func TestRestartForAWrittenFile(t *testing.T) {
 	const file, manifest = "/etc/site/file", "/etc/kubernetes/manifests/kube-apiserver.yaml"
 	const encryption = "--encryption-provider-config=" + file
 	for name, c := range map[string]struct {
 		flags, content       string
 		byOthers, inRollback bool
+		byCommand, isBuiltIn bool
 		restarts             bool
 		finding              string
 	}{
@@ -65,6 +92,9 @@ func TestRestartForAWrittenFile(t *testing.T) {
 		"a value in the next word": {flags: "--audit-policy-file " + file, restarts: true, finding: "no step restarts kube-apiserver"},
 		"a restored policy":        {flags: "--audit-policy-file=" + file, inRollback: true, restarts: true, finding: "no step restarts"},
 		"an edit of somebody else": {flags: "--audit-policy-file=" + file, byOthers: true},
+		"an edit of a command":     {flags: "--audit-policy-file=" + file, byCommand: true, restarts: true, finding: "no step restarts"},
+		"a hook's command":         {flags: "--audit-policy-file=" + file, byCommand: true, isBuiltIn: true, finding: "no step restarts"},
+		"a hook's write-file":      {flags: "--audit-policy-file=" + file, isBuiltIn: true, restarts: true, finding: "no step restarts"},
 		"a log":                    {flags: "--audit-log-path=" + file},
 		"a certificate":            {flags: "--oidc-ca-file=" + file, content: "-----BEGIN CERTIFICATE-----\n"},
 		"a file that it reloads":   {flags: "--authentication-config=" + file, restarts: true},
@@ -82,8 +112,8 @@ func TestRestartForAWrittenFile(t *testing.T) {
 				n.Put(manifest, []byte(strings.Replace(string(files[0].Data), program, program+flags, 1)))
 				n.Advance(time.Minute)
 				n.Put(file, []byte(c.content+"new"))
-				run := afterSteps{FakeNode: n, written: []string{file}}
-				if c.byOthers {
+				run := afterSteps{FakeNode: n, written: []string{file}, isBuiltIn: c.isBuiltIn, endsWithCommand: c.byCommand}
+				if c.byOthers || c.byCommand {
 					run.written = []string{"/etc/hosts"}
 				}
 				if c.inRollback {
@@ -100,6 +130,44 @@ func TestRestartForAWrittenFile(t *testing.T) {
 				}
 				require.Len(t, findings, 1)
 				require.Contains(t, findings[0].What, c.finding)
+			})
+		})
+	}
+}
+
+// TestSettingsOfAnotherPod has a load balancer, which may reload its settings at a signal.
+func TestSettingsOfAnotherPod(t *testing.T) {
+	const file = "/etc/site/proxy.cfg"
+	const pod = `{apiVersion: v1, kind: Pod, metadata: {name: kube-vip, namespace: kube-system}, spec: {
+  containers: [{name: kube-vip, image: "kube-vip:v0.9.0", command: [kube-vip, FLAG], volumeMounts: [{name: v, mountPath: ` + file + `}]}],
+  volumes: [{name: v, hostPath: {path: ` + file + `}}]}}`
+	for name, c := range map[string]struct {
+		flag               string
+		isNamed, byCommand bool
+		restarts, findings int
+	}{
+		"only mounted":        {flag: "--verbose", isNamed: true},
+		"in a flag":           {flag: "--config=" + file, findings: 1},
+		"a command follows":   {flag: "--config=" + file, byCommand: true},
+		"the step names that": {flag: "--config=" + file, isNamed: true, restarts: 1, findings: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := nodetest.NewNode(t, "crictl")
+				n.Put("/etc/kubernetes/manifests/kube-vip.yaml", []byte(strings.Replace(pod, "FLAG", c.flag, 1)))
+				n.Start("kube-vip", "kube-vip-m1", "kube-system", "0123456789abcdef0123456789abcdef")
+				n.Advance(time.Minute)
+				n.Put(file, []byte("new"))
+				run := afterSteps{FakeNode: n, written: []string{file}, endsWithCommand: c.byCommand}
+				a := restart("auto")
+				a.Others = true
+				if c.isNamed {
+					a.Components = append(a.Components, "kube-vip")
+				}
+				res, err := a.Check(t.Context(), run)
+				require.NoError(t, err)
+				require.Len(t, res.Changes, c.restarts)
+				require.Len(t, new(RestartContainer).CheckAtEnd(t.Context(), run), c.findings)
 			})
 		})
 	}
@@ -135,9 +203,20 @@ func TestWrittenFiles(t *testing.T) {
 		}
 		time.Sleep(2 * oneCall) // The times of files must differ by more than that.
 		shell(c.command)
-		written, err := writtenFiles(t.Context(), run, []string{"/etc/policy"}, nil)
+		written, err := writtenFiles(t.Context(), run, allWrites(run), []string{"/etc/policy"}, nil)
 		require.NoError(t, err)
 		assert.Equal(t, c.isWritten, age.Written(written["/etc/policy"]).After(started), c)
+	}
+}
+
+func TestEditBetweenAttempts(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/etc/policy"), "edited", 0o600)
+	for endedAgo, count := range map[time.Duration]int{0: 1, time.Minute: 0} {
+		run := hostInRun{Host: exactClock{h}, program: time.Now().Add(-time.Hour), ended: time.Now().Add(-endedAgo)}
+		written, err := writtenFiles(t.Context(), run, allWrites(run), []string{"/etc/policy"}, nil)
+		require.NoError(t, err)
+		assert.Len(t, written, count, endedAgo)
 	}
 }
 

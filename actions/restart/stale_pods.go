@@ -2,7 +2,9 @@ package restart
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"time"
 
 	"certbook/actions/internal/hostio/age"
 	"certbook/actions/internal/hostio/inrun"
@@ -41,11 +43,11 @@ func (a *RestartContainer) CheckAtEnd(ctx context.Context, p engine.Probe) (find
 	}
 	for _, m := range pods {
 		containers := running.Of(m.Component)
-		if len(containers) == 0 {
+		if len(containers) == 0 || containers[0].StartedAt.IsZero() {
 			continue
 		}
 		for _, setting := range replaced[m.Component] {
-			if hasOldVersion(ctx, p, containers[0], setting.file) {
+			if hasOldVersion(ctx, p, containers[0].StartedAt, setting.file) {
 				findings = append(findings, stalePod(m, runtime, containers[0], setting))
 				break
 			}
@@ -79,8 +81,8 @@ func replacedFiles(ctx context.Context, p engine.Probe, layout kube.Layout, pods
 			credentials = append(credentials, read.Path)
 		}
 	}
-	written, _ := writtenFiles(ctx, p, credentials, nil) // After an error, no file is known to be written.
-	settings, _ := writtenSettings(ctx, p, layout, pods)
+	written, _ := writtenFiles(ctx, p, allWrites(p), credentials, nil) // After an error, no file is known to be written.
+	settings := settingsNotReloaded(ctx, p, layout, pods)
 
 	replaced := map[string][]writtenSetting{}
 	for _, m := range pods {
@@ -102,12 +104,33 @@ func replacedFiles(ctx context.Context, p engine.Probe, layout kube.Layout, pods
 	return replaced
 }
 
-// hasOldVersion reports whether a container has read another version of a file than the present one.
-func hasOldVersion(ctx context.Context, p engine.Probe, container cri.Container, file kube.File) bool {
-	if container.StartedAt.IsZero() || age.OfProcess(ctx, p, container.StartedAt, file) != age.Older {
+// settingsNotReloaded returns the written settings of some pods, by component.
+//
+// A program such as haproxy reloads its settings at a signal, which any command may have sent. So outside the control
+// plane, only what was written after the last command counts.
+func settingsNotReloaded(ctx context.Context, p engine.Probe, layout kube.Layout, pods []kube.Manifest) map[string][]writtenSetting {
+	var controlPlane, others []kube.Manifest
+	for _, m := range pods {
+		if isOtherPod(m) {
+			others = append(others, m)
+		} else {
+			controlPlane = append(controlPlane, m)
+		}
+	}
+	ofControlPlane, _ := writtenSettings(ctx, p, allWrites(p), layout, controlPlane)
+	ofOthers, _ := writtenSettings(ctx, p, writes{named: pathsOf(inrun.Of(p).AfterLastProgram())}, layout, others)
+	settings := map[string][]writtenSetting{}
+	maps.Copy(settings, ofControlPlane)
+	maps.Copy(settings, ofOthers)
+	return settings
+}
+
+// hasOldVersion reports whether a process has read another version of a file than the present one.
+func hasOldVersion(ctx context.Context, p engine.Probe, started time.Time, file kube.File) bool {
+	if age.OfProcess(ctx, p, started, file) != age.Older {
 		return false
 	}
-	return file.Pending || !age.WasRestored(ctx, p, container.StartedAt, file)
+	return file.Pending || !age.WasRestored(ctx, p, started, file)
 }
 
 // stalePod returns the finding for a pod that has an old version of a file.
@@ -117,7 +140,7 @@ func stalePod(m kube.Manifest, runtime node.Containers, container cri.Container,
 		command = engine.Command{Argv: []string{"sudo", "systemctl", "restart", m.Unit}}.Line()
 	}
 	inPlaybook := display.Message("in the playbook, let a step restart-container with %s among its components follow the write", m.Component)
-	if isOtherPod(m) {
+	if isCredential := setting.Path == ""; isCredential && isOtherPod(m) {
 		inPlaybook = display.Message("in the playbook, let a step restart-container with others: true follow the write")
 	}
 	finding := engine.Finding{

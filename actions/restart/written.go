@@ -13,16 +13,29 @@ import (
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/internal/contract"
 )
 
 // This file finds out which files the run has written. Most steps name their files. A command or a plugin does not, so
 // the date of a file tells.
 
+// writes is what shows that the run has written a file.
+type writes struct {
+	named       []string // Steps have named these paths.
+	trustsDates bool     // A file also counts if it is from a time when a command or plugin may have written it.
+}
+
+// allWrites takes every sign of a write.
+func allWrites(p engine.Probe) writes { return writes{named: pathsOfChanges(p), trustsDates: true} }
+
+// clockLag is how far a host's reading of its clock may lag behind the dates of its files.
+const clockLag = 2 * time.Second
+
 // writtenFiles returns those of some files that the run has written, or would in a plan, by path. Their dates are those of
 // the write, even if that was a move. A file in mayBeOutputs only counts if a step names it.
-func writtenFiles(ctx context.Context, p engine.Probe, names, mayBeOutputs []string) (map[string]kube.File, error) {
-	named := pathsOfChanges(p)
-	sinceProgram, hasRunProgram := inrun.Of(p).SinceFirstProgram()
+func writtenFiles(ctx context.Context, p engine.Probe, signs writes, names, mayBeOutputs []string) (map[string]kube.File, error) {
+	named := signs.named
+	hasRunProgram := signs.trustsDates && len(inrun.Of(p).TimesOfPrograms()) > 0
 	if len(names) == 0 || len(named) == 0 && !hasRunProgram {
 		return nil, nil
 	}
@@ -32,14 +45,13 @@ func writtenFiles(ctx context.Context, p engine.Probe, names, mayBeOutputs []str
 			return nil, err
 		}
 	}
-	var programsBegan time.Time // by the host's clock
+	var now time.Time // by the host's clock
+	var periods []contract.Period
 	if hasRunProgram {
-		now, err := p.Now(ctx)
-		if err != nil {
+		if now, err = p.Now(ctx); err != nil {
 			return nil, err
 		}
-		sinceProgram, _ = inrun.Of(p).SinceFirstProgram() // The requests have taken time.
-		programsBegan = now.Add(-sinceProgram)
+		periods = inrun.Of(p).TimesOfPrograms() // The requests have taken time.
 	}
 
 	written := map[string]kube.File{}
@@ -55,13 +67,16 @@ func writtenFiles(ctx context.Context, p engine.Probe, names, mayBeOutputs []str
 				file.Pending = file.Pending || files[other].Pending
 			}
 		}
-		mayBeOfProgram := hasRunProgram && file.Err == "" && !slices.Contains(mayBeOutputs, name)
 		switch {
 		case isNamed:
 			written[name] = withDateOfMove(ctx, p, file, time.Time{})
-		case mayBeOfProgram:
-			if dated := withDateOfMove(ctx, p, file, programsBegan); age.Written(dated).After(programsBegan) {
-				written[name] = dated
+		case file.Err == "" && !slices.Contains(mayBeOutputs, name):
+			for _, period := range periods {
+				began, ended := now.Add(-period.BeganAgo), now.Add(clockLag-period.EndedAgo)
+				dated := withDateOfMove(ctx, p, file, began)
+				if date := age.Written(dated); date.After(began) && date.Before(ended) {
+					written[name] = dated
+				}
 			}
 		}
 	}
@@ -70,8 +85,12 @@ func writtenFiles(ctx context.Context, p engine.Probe, names, mayBeOutputs []str
 
 // pathsOfChanges returns the files that the earlier steps have named. It leaves out backups, and home directories,
 // which root must not read.
-func pathsOfChanges(p engine.Probe) (paths []string) {
+func pathsOfChanges(p engine.Probe) []string {
 	_, changes := inrun.Of(p).SoFar()
+	return pathsOf(changes)
+}
+
+func pathsOf(changes []engine.Change) (paths []string) {
 	for _, change := range changes {
 		if change.Path != "" && change.Path != change.Backup && !strings.HasPrefix(change.Path, "/home/") {
 			paths = append(paths, path.Clean(change.Path))

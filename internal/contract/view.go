@@ -17,6 +17,9 @@ type View[Probe, Action, Change any] interface {
 	// IsRepair reports whether 'certbook repair' has started the run.
 	IsRepair() bool
 
+	// IsBuiltIn reports whether the step comes from a built-in playbook, or from a copy of one.
+	IsBuiltIn() bool
+
 	// MustGoOn reports whether the step belongs to a repair, a resume or a rollback, or to the plan of one.
 	// A refusal of its arguments must not stop it, because that would leave a cluster down or half done.
 	MustGoOn() bool
@@ -54,9 +57,12 @@ type View[Probe, Action, Change any] interface {
 	// changes that they would have made.
 	SoFar() (took time.Duration, changes []Change)
 
-	// SinceFirstProgram returns how long ago the run, or one that it resumes, has started the first command or plugin
-	// that may have changed files on the host.
-	SinceFirstProgram() (ago time.Duration, hasRun bool)
+	// TimesOfPrograms returns when the commands and plugins of the run may have changed files on the host. Each attempt
+	// that has run one has a period, which lasts from the start of its first one to the end of its last step.
+	TimesOfPrograms() []Period
+
+	// AfterLastProgram returns what the steps have changed on the host since the last command or plugin.
+	AfterLastProgram() []Change
 
 	// Resumed returns the past of a resumed run. It is zero for a new one.
 	Resumed() Past
@@ -113,6 +119,9 @@ type View[Probe, Action, Change any] interface {
 	MayRunProgram(ctx context.Context, outputs any) bool
 }
 
+// Period is a time in the past. It is counted back from now, because a host has another clock than the controller.
+type Period struct{ BeganAgo, EndedAgo time.Duration }
+
 // Past is what the attempts that a run resumes have done on a host. It names steps as engine.Workspace does.
 type Past struct {
 	Operation  string   // It is the ID of the first attempt.
@@ -136,6 +145,9 @@ func (Outside[_, _, _]) IsAhead() bool { return false }
 
 // IsRepair implements [View].
 func (Outside[_, _, _]) IsRepair() bool { return false }
+
+// IsBuiltIn implements [View].
+func (Outside[_, _, _]) IsBuiltIn() bool { return false }
 
 // MustGoOn implements [View].
 func (Outside[_, _, _]) MustGoOn() bool { return false }
@@ -169,8 +181,11 @@ func (Outside[_, _, _]) StartedHosts() []string { return nil }
 // SoFar implements [View].
 func (Outside[_, _, Change]) SoFar() (time.Duration, []Change) { return 0, nil }
 
-// SinceFirstProgram implements [View].
-func (Outside[_, _, _]) SinceFirstProgram() (time.Duration, bool) { return 0, false }
+// TimesOfPrograms implements [View].
+func (Outside[_, _, _]) TimesOfPrograms() []Period { return nil }
+
+// AfterLastProgram implements [View].
+func (Outside[_, _, Change]) AfterLastProgram() []Change { return nil }
 
 // Resumed implements [View].
 func (Outside[_, _, _]) Resumed() Past { return Past{} }

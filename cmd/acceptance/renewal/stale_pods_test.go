@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -83,9 +84,29 @@ func TestRestartForASettingOfThisRun(t *testing.T) {
 	require.Zero(t, code)
 	require.Regexp(t, "restarted +kube-controller-manager", stdout)
 
+	output, _ = restarts(clitest.AttentionCode, write, "{id: other, action: restart-container, with: {components: [kube-scheduler], force: true}}")
+	code, stdout, _ = clitest.Certbook(t, "rollback", regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(output), "--yes", "--run-dir", s.Runs)
+	require.Zero(t, code)
+	require.NotRegexp(t, "restarted +kube-controller-manager", stdout, "it has never loaded the undone file")
+
 	edit := "{id: edit, action: run-command, with: {argv: [sh, -c, 'echo >>" + config + "'], harmless: true}}"
 	_, times = restarts(0, edit, restart)
 	require.Equal(t, 1, times)
 	output, _ = restarts(clitest.AttentionCode, edit)
 	require.Contains(t, output, "no step restarts kube-controller-manager")
+}
+
+func TestResumeIgnoresAnEditBetweenAttempts(t *testing.T) {
+	t.Parallel()
+	s, config := withSiteConfig(t, 200*nodetest.Day, "kube-controller-manager", "--leader-migration-config")
+	own := playbookOn(t, "m3",
+		"{id: note, action: run-command, with: {argv: ['true'], harmless: true}}",
+		"{id: ready, action: run-command, with: {argv: [grep, -q, edited, '"+config+"'], read_only: true}}",
+		"{id: restart, action: restart-container, with: {components: [kube-controller-manager]}}")
+	s.Ends(1, "run", own, "--yes")
+	time.Sleep(3 * time.Second) // An edit within two seconds may still belong to the attempt.
+	nodetest.Put(t, config, siteConfig+" # edited", 0o600)
+	code, stdout, stderr := clitest.Certbook(t, "resume", "--yes", "--run-dir", s.Runs)
+	require.Zero(t, code, stderr)
+	require.NotContains(t, stdout+stderr, "older than /etc/site.yaml")
 }
