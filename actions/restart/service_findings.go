@@ -52,6 +52,9 @@ func (a *RestartService) judgeReads(ctx context.Context, p engine.Probe, res *en
 	if len(mistakes) > 0 && mayRefuse(p) {
 		return refusal.Final(refusal.Of(errors.New(strings.Join(mistakes, "; ")), unmatched...), advice.Advice{})
 	}
+	if len(mistakes) == 0 && len(res.Changes) == 0 && a.done == "" {
+		mistakes = a.filesBesideReads(p, unmatched)
+	}
 	for _, mistake := range mistakes {
 		res.Findings = append(res.Findings, engine.Finding{
 			What: display.Message("%s may miss a changed file: %s", a.Name, mistake),
@@ -59,6 +62,32 @@ func (a *RestartService) judgeReads(ctx context.Context, p engine.Probe, res *en
 		})
 	}
 	return nil
+}
+
+// filesBesideReads names the files that the run has written where reads just misses them: deeper in a listed
+// directory, or beside a pattern without a match.
+func (a *RestartService) filesBesideReads(p engine.Probe, unmatched []string) (problems []string) {
+	written := pathsOfChanges(p)
+	for _, entry := range a.Reads {
+		isEmptyPattern := slices.Contains(unmatched, entry) && strings.ContainsAny(path.Base(entry), "*?[")
+		for _, file := range written {
+			isDeeper := strings.HasPrefix(path.Dir(file), path.Clean(entry)+"/")
+			if (isDeeper || isEmptyPattern && path.Dir(file) == path.Dir(entry)) && !a.covers(file) {
+				problems = append(problems, display.Message("reads: %s does not cover %s", entry, file))
+				break
+			}
+		}
+	}
+	return problems
+}
+
+// covers reports whether an entry of reads matches a file, or its directory.
+func (a *RestartService) covers(file string) bool {
+	return slices.ContainsFunc(a.Reads, func(entry string) bool {
+		matchesFile, _ := path.Match(path.Clean(entry), file)
+		matchesDirectory, _ := path.Match(path.Clean(entry), path.Dir(file))
+		return matchesFile || matchesDirectory
+	})
 }
 
 // mayRefuse reports whether a step can still fail without leaving work half done, or undoing it.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,6 +55,24 @@ func TestReadsWithoutMatch(t *testing.T) {
 		a, res := &RestartService{Name: "app", Reads: []string{"/srv/tls/app.cert"}}, engine.Result{}
 		require.NoError(t, a.judgeReads(t.Context(), run, &res))
 		require.Len(t, res.Findings, 1)
+	}
+}
+
+func TestWrittenFileThatReadsJustMisses(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/srv/haproxy.cfg"), "x", 0o600)
+	nodetest.Put(t, at("/srv/certs/site.pem"), "x", 0o600)
+	run := hostInRun{Host: h, changes: []engine.Change{{Path: "/srv/certs/site.pem"}}}
+	for reads, findings := range map[string]int{
+		"/srv":                               1,
+		"/srv/haproxy.cfg /srv/certs/*.crt":  1,
+		"/srv /srv/certs":                    0,
+		"/srv/haproxy.cfg":                   0,
+		"/srv/haproxy.cfg /srv/certs/absent": 0,
+	} {
+		a, res := &RestartService{Name: "app", Reads: strings.Fields(reads)}, engine.Result{}
+		require.NoError(t, a.judgeReads(t.Context(), run, &res))
+		assert.Len(t, res.Findings, findings, reads)
 	}
 }
 
