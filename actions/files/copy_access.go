@@ -8,6 +8,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
+	"unicode"
 
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/accounts"
@@ -15,6 +17,7 @@ import (
 	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -115,16 +118,37 @@ func (a *CopyFile) hasCredentials(src source) bool {
 // isSecret reports whether the source has something that other users must not read.
 //
 // A password is only recognized by its name, which also fits the line "passwd: files" of nsswitch.conf.
-// So it only counts if the step shows a file of the host to users who could not read it.
+// So it only counts if it looks like one, or if the step shows a file of the host to users who could not read it.
 func (a *CopyFile) isSecret(ctx context.Context, p engine.Probe, src source, isRewritten bool) (bool, error) {
 	switch {
 	case a.knownSecret(src.file), a.hasPrivateKey(src), a.anySecret(src.file) && a.hasCredentials(src):
 		return true, nil
-	case a.From == "controller" || !isRewritten || !a.anySecret(src.file):
+	case !isRewritten || !a.anySecret(src.file):
 		return false, nil
+	case a.From == "controller":
+		return hasPassword(string(src.file.Data)), nil
 	}
 	isPublic, err := accounts.AllCanRead(ctx, p, *src.file)
 	return !isPublic, err
+}
+
+// hasPassword reports whether a text gives a secret's name a word that mixes letters and digits. Keys, tokens and most
+// passwords have one, while settings such as "files" and "my-tls-2" do not.
+func hasPassword(text string) bool {
+	const shortest = 6
+	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	scrubbed, _ := schema.Scrub("", text)
+	isKept := map[string]bool{}
+	for word := range strings.FieldsFuncSeq(scrubbed, isSeparator) {
+		isKept[word] = true
+	}
+	for word := range strings.FieldsFuncSeq(text, isSeparator) {
+		isMixed := strings.ContainsFunc(word, unicode.IsLetter) && strings.ContainsFunc(word, unicode.IsDigit)
+		if !isKept[word] && isMixed && len(word) >= shortest {
+			return true
+		}
+	}
+	return false
 }
 
 // hasPrivateKey reports whether the source has a private key. A host leaves that out of a file without a trace.

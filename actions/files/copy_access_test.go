@@ -32,6 +32,20 @@ func modeOf(t *testing.T, file string) fs.FileMode {
 	return info.Mode()
 }
 
+func TestPasswordInAText(t *testing.T) {
+	for text, want := range map[string]bool{
+		"secret: c2VjcmV0IGlzIHNlY3VyZQ==": true,
+		"token: abcdef.0123456789abcdef":   true,
+		"password=hunter2":                 true,
+		"passwd: files systemd":            false,
+		"secret: ingress-tls-2024":         false,
+		"TOKEN=$(cat /etc/probe/token)":    false,
+		"secret: my-tls\nhash: sha256sum":  false,
+	} {
+		require.Equal(t, want, hasPassword(text), text)
+	}
+}
+
 func TestWhoCanReadACopy(t *testing.T) {
 	const (
 		key        = "-----BEGIN PRIVATE KEY-----\nMC4CAQAwBQYDK2VwBCIEIJ1h\n-----END PRIVATE KEY-----\n"

@@ -37,7 +37,7 @@ func RestoreDirSpec() engine.Spec {
 		Doc: `Compares both trees by hash, mode and owner, and replaces the files that differ, each atomically. ` +
 			`They get the ACLs and extended attributes that they have in the backup. ` +
 			`Restored files get the current time, so that restart-container restarts the processes that read them. ` +
-			`Files that are not in the backup are not removed. It refuses a src without any file, unless backup-dir has made it. ` +
+			`Files that are not in the backup are not removed. It refuses a src without any file. ` +
 			`It also refuses to change the data of a running etcd, ` +
 			`and to replace a directory by the backup that another host has made of it. ` +
 			`A file that a process has open for writing stays as it is, and is reported.`,
@@ -120,11 +120,7 @@ func (a *RestoreDir) compare(ctx context.Context, p engine.Probe) (replacements 
 	if err != nil {
 		return nil, res, err
 	}
-	isEmpty, err := a.isEmpty(ctx, p, want)
-	if err != nil {
-		return nil, res, err
-	}
-	if isEmpty {
+	if isEmpty(want) {
 		res.Warnings, err = a.refuseEmpty(p)
 		return nil, res, err
 	}

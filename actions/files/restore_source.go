@@ -129,15 +129,13 @@ func (a *RestoreDir) checkOrigin(ctx context.Context, p engine.Probe, origin str
 }
 
 // isEmpty reports whether src has nothing but directories, as a mount point without its disk does.
-// That does not count if backup-dir has made it, because then its source had no files.
-func (a *RestoreDir) isEmpty(ctx context.Context, p engine.Probe, backup tree) (bool, error) {
+func isEmpty(backup tree) bool {
 	for _, entry := range backup {
 		if entry.Kind != record.Directory {
-			return false, nil
+			return false
 		}
 	}
-	isDescribed, err := backups.IsDescribed(ctx, p, a.Src)
-	return !isDescribed, err
+	return true
 }
 
 // refuseEmpty returns the error for an empty src, or a warning if the run must go on.

@@ -72,7 +72,7 @@ The step is refused if no entry of reads matches, or if one is a near miss of a
 file that is not listed. Once the run has changed something, that is a finding
 instead. Any other entry without a match is a warning. A health_url that fails
 while no restart is needed is a finding, and rolls nothing back. So is a file that
-the run writes deeper in a listed directory, or beside a pattern without a match.
+the run writes deeper in a listed directory, or as site.pem for an empty *.crt.
 
 The service must then stay up for 5 seconds, or for 2 after a restart with
 health_url, but no longer than wait. If it exits, the step fails and quotes its log.

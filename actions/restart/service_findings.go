@@ -64,21 +64,33 @@ func (a *RestartService) judgeReads(ctx context.Context, p engine.Probe, res *en
 	return nil
 }
 
-// filesBesideReads names the files that the run has written where reads just misses them: deeper in a listed
-// directory, or beside a pattern without a match.
+// filesBesideReads names the files that reads just misses, of those that the run has written since it last restarted
+// the service: one deeper in a listed directory, or a certificate beside a pattern for certificates without a match.
 func (a *RestartService) filesBesideReads(p engine.Probe, unmatched []string) (problems []string) {
-	written := pathsOfChanges(p)
+	var written []string
+	_, changes := inrun.Of(p).SoFar()
+	for _, change := range changes {
+		written = append(written, pathsOf([]engine.Change{change})...)
+		if change.Subject == a.Name {
+			written = nil
+		}
+	}
 	for _, entry := range a.Reads {
 		isEmptyPattern := slices.Contains(unmatched, entry) && strings.ContainsAny(path.Base(entry), "*?[")
 		for _, file := range written {
 			isDeeper := strings.HasPrefix(path.Dir(file), path.Clean(entry)+"/")
-			if (isDeeper || isEmptyPattern && path.Dir(file) == path.Dir(entry)) && !a.covers(file) {
+			isBeside := isEmptyPattern && path.Dir(file) == path.Dir(entry) && isNamedLikeCertificate(entry) && isNamedLikeCertificate(file)
+			if (isDeeper || isBeside) && !a.covers(file) {
 				problems = append(problems, display.Message("reads: %s does not cover %s", entry, file))
 				break
 			}
 		}
 	}
 	return problems
+}
+
+func isNamedLikeCertificate(name string) bool {
+	return slices.Contains([]string{".cer", ".cert", ".crt", ".pem"}, path.Ext(name))
 }
 
 // covers reports whether an entry of reads matches a file, or its directory.

@@ -66,6 +66,7 @@ func TestWrittenFileThatReadsJustMisses(t *testing.T) {
 	for reads, findings := range map[string]int{
 		"/srv":                               1,
 		"/srv/haproxy.cfg /srv/certs/*.crt":  1,
+		"/srv/haproxy.cfg /srv/certs/*.env":  0,
 		"/srv /srv/certs":                    0,
 		"/srv/haproxy.cfg":                   0,
 		"/srv/haproxy.cfg /srv/certs/absent": 0,
@@ -74,6 +75,9 @@ func TestWrittenFileThatReadsJustMisses(t *testing.T) {
 		require.NoError(t, a.judgeReads(t.Context(), run, &res))
 		assert.Len(t, res.Findings, findings, reads)
 	}
+
+	run.changes = append(run.changes, engine.Change{Subject: "app"})
+	assert.Empty(t, (&RestartService{Name: "app", Reads: []string{"/srv"}}).filesBesideReads(run, nil), "it has been restarted since")
 }
 
 func TestFilesInADirectory(t *testing.T) {

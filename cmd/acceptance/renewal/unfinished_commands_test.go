@@ -94,7 +94,7 @@ func TestANewRunAfterCertbookWasKilledDuringALocalCommand(t *testing.T) {
 		args := []string{"run", f.path("book.yaml"), "--root", f.dir, "--yes"}
 		first := f.start(args...)
 		f.awaitStart(first, 1)
-		require.NoError(t, first.Cmd.Process.Signal(syscall.SIGKILL))
+		require.NoError(t, first.Process.Signal(syscall.SIGKILL))
 		require.Eventually(t, func() bool {
 			return exec.Command("sh", "-c", `sed 1,2d "$1"/unfinished-* | grep -q .`, "sh", f.path("var/lib/certbook")).Run() == nil
 		}, clitest.Patience, clitest.Tick)

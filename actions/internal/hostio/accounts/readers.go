@@ -28,6 +28,7 @@ func AllCanRead(ctx context.Context, p engine.Probe, file engine.File) (bool, er
 }
 
 // CloseInHome returns the options that close an open file to other users, if it is in the home directory of a person.
+// In the home of a service, only the directory .kube counts, because others may need the rest.
 //
 // A file that root has left in the home of another user goes to that user, who could no longer read it otherwise.
 func CloseInHome(ctx context.Context, p engine.Probe, file engine.File) (closed engine.FileOptions, isInHome bool, err error) {
@@ -40,7 +41,8 @@ func CloseInHome(ctx context.Context, p engine.Probe, file engine.File) (closed 
 		if err != nil {
 			return closed, false, err
 		}
-		if !resident.IsPerson {
+		isOwnKubeconfig := resident.Home != "" && path.Dir(realPath(file)) == path.Join(dir.Path, ".kube")
+		if !resident.IsPerson && !isOwnKubeconfig {
 			continue
 		}
 		closed.Mode = 0o600

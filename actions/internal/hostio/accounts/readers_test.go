@@ -51,9 +51,14 @@ func TestOnlyTheHomeOfAPersonCounts(t *testing.T) {
 		"/home/ci":      {},
 		"/srv/app":      {},
 	} {
-		closed, isInHome, err := CloseInHome(t.Context(), h, engine.File{Path: dir + "/.kube/config"})
+		closed, isInHome, err := CloseInHome(t.Context(), h, engine.File{Path: dir + "/conf/config"})
 		require.NoError(t, err, dir)
 		require.Equal(t, want, closed, dir)
 		require.Equal(t, want.Mode != 0, isInHome, dir)
+	}
+	for dir, want := range map[string]engine.FileOptions{"/home/ci": {Mode: 0o600, Owner: "997"}, "/home/shared": {}} {
+		closed, _, err := CloseInHome(t.Context(), h, engine.File{Path: dir + "/.kube/config"})
+		require.NoError(t, err, dir)
+		require.Equal(t, want, closed, dir)
 	}
 }

@@ -2,7 +2,6 @@ package backups
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -136,21 +135,6 @@ func unredactDescriptions(ctx context.Context, p engine.Probe, files []engine.Fi
 		}
 	}
 	return nil
-}
-
-// IsDescribed reports whether a directory is a copy that has its description, or is a link to one.
-func IsDescribed(ctx context.Context, p engine.Probe, dir string) (bool, error) {
-	dirs, err := p.ReadFiles(ctx, record.Pattern(path.Clean(dir)))
-	if err != nil || len(dirs) == 0 {
-		return false, err
-	}
-	files, err := p.ReadFiles(ctx, record.Pattern(record.DescriptionOf(cmp.Or(dirs[0].Target, dirs[0].Path))))
-	if err != nil || len(files) == 0 {
-		return false, err
-	}
-	err = unredactDescriptions(ctx, p, files)
-	_, isDescription := parseDescription(files[0])
-	return isDescription, err
 }
 
 // parseDescription returns the copy that a file describes, and whether it does describe one.

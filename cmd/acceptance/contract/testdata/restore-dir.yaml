@@ -47,10 +47,10 @@
 - {name: an empty backup, with: {src: /var/backups, dest: /srv}, refused: /var/backups is empty}
 - {name: a new file system, given: mkdir var/backups/lost+found, with: {src: /var/backups, dest: /srv}, refused: /var/backups is empty}
 - {name: only empty directories, given: mkdir -p var/backups/a/b, with: {src: /var/backups, dest: /srv}, refused: /var/backups is empty}
-- name: the backup of a directory without files
+- name: a backup that has lost its files
   given: mkdir -p var/backups/a/srv@app/sub srv/app; put var/backups/a/.srv@app.json '{"source":"/srv/app"}'
   with: {src: /var/backups/a/srv@app, dest: /srv/app}
-  judge: test -d srv/app/sub
+  refused: srv@app is empty
 - {name: a misspelled backup, with: {src: /var/backup, dest: /srv}, refused: 'did you mean "backups"?'}
 - {name: below a file, given: put srv/file a, with: {src: /srv, dest: /etc/hostname/app}, refused: /etc/hostname is not a directory}
 - {name: into itself, given: put srv/app/file a, with: {src: /srv, dest: /srv/app}, refused: is inside src}
