@@ -96,7 +96,7 @@ func TestANewRunAfterCertbookWasKilledDuringALocalCommand(t *testing.T) {
 		f.awaitStart(first, 1)
 		require.NoError(t, first.Process.Signal(syscall.SIGKILL))
 		require.Eventually(t, func() bool {
-			return exec.Command("sh", "-c", `sed 1,2d "$1"/unfinished-* | grep -q .`, "sh", f.path("var/lib/certbook")).Run() == nil
+			return exec.Command("sh", "-c", `sed 1,2d "$1"/unfinished-* | grep -qv ^running`, "sh", f.path("var/lib/certbook")).Run() == nil
 		}, clitest.Patience, clitest.Tick)
 		if mended != "" {
 			f.write("starts", mended)
