@@ -9,5 +9,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestArm, TestMoveToAnotherFileSystem, TestMoveKeepsTheInode, TestMovedFile, TestRunningDependents)
+	hosttest.EachShell(t, TestArm, TestMoveToAnotherFileSystem, TestMoveKeepsTheInode, TestMovedFile, TestRunningDependents, TestFilesInADirectory)
 }

@@ -46,9 +46,9 @@ func TestResumeDoesNotKillACommandThatIsCalledDone(t *testing.T) {
 	}
 }
 
-// awaitNotedEnd waits until the note of m1 has a line after the root directory and the pattern.
+// awaitNotedEnd waits until the note of m1 has the end of its command, after the root directory and the pattern.
 func (f farHosts) awaitNotedEnd() {
-	const waits = "{id: wait, action: wait-for, with: {argv: [sh, -c, 'sed 1,2d /var/lib/certbook/unfinished-* | grep -q .'], within: 1m}}"
+	const waits = "{id: wait, action: wait-for, with: {argv: [sh, -c, 'sed 1,2d /var/lib/certbook/unfinished-* | grep -qv ^running'], within: 1m}}"
 	f.write("wait.yaml", "{version: 1, name: wait, plays: [{name: play, "+playOnM1(waits)+"}]}")
 	require.Zero(f.t, f.start("run", f.path("wait.yaml"), "-i", f.path("direct.yaml"), "--yes").Ends(f.t))
 }
