@@ -9,6 +9,7 @@
   full: true
   running: true
   with: {}
+  warns: no step restarts kube-scheduler
   judge: lasts etc/kubernetes/pki/etcd/peer.crt 365; lasts etc/kubernetes/admin.conf 365
 - name: validity and SANs
   with: {names: [apiserver], validity: 200d, add_sans: [api.example]}
