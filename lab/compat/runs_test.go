@@ -158,7 +158,7 @@ func TestRunFinished(t *testing.T) {
 
 		backup := "/var/backups/certbook/" + id
 		u.playbook("{id: restore, action: restore-dir, with: {src: " + backup + "/etc@kubernetes, dest: /etc/kubernetes}}")
-		u.want(0, u.now, runOwn)
+		require.Contains(u, u.want(3, u.now, runOwn).stdout, "no step restarts kube-scheduler")
 		require.Equal(u, before, u.files("m1", "m2"))
 		u.want(0, u.now, "prune --yes --set keep_backups=1"+hosts)
 		require.NoDirExists(u, u.path("box/m1"+backup))
