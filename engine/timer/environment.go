@@ -5,11 +5,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"certbook/engine/system"
 	"certbook/internal/durable"
+	"certbook/schema/lazy"
 )
 
 // Home is the working directory of the service.
@@ -54,7 +54,7 @@ func (t Timer) writeEnv() error {
 }
 
 // login matches the user and the password of a URL in envText.
-var login = regexp.MustCompile(`(="(?:\w+://)?).*@`)
+var login = lazy.Regexp(`(="(?:\w+://)?).*@`)
 
 // Hidden returns the paths in the command that the service does not see, as it has its own /tmp and
 // /var/tmp.

@@ -135,7 +135,7 @@ func (t Timer) timer() string   { return filepath.Join(t.Dir, t.Name+".timer") }
 func (t Timer) String() string {
 	text := "# " + t.service() + "\n" + t.serviceUnit() + "\n# " + t.timer() + "\n" + t.timerUnit()
 	if len(t.Env) > 0 {
-		text += "\n# " + t.envFile() + " (mode 0600)\n" + login.ReplaceAllString(t.envText(), "${1}USER:PASSWORD@")
+		text += "\n# " + t.envFile() + " (mode 0600)\n" + login().ReplaceAllString(t.envText(), "${1}USER:PASSWORD@")
 	}
 	return text
 }

@@ -8,11 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"time"
 
 	"certbook/engine/system"
+	"certbook/schema/lazy"
 )
 
 // runtimeDir is the directory for units that last until the next boot. It only exists while systemd is running.
@@ -61,7 +61,7 @@ func (t Timer) tryAsService(ctx context.Context, out io.Writer) error {
 }
 
 // hooks matches the settings with which a drop-in starts other programs and units, such as one that pages somebody.
-var hooks = regexp.MustCompile(`(?m)^[ \t]*(Exec\w+|OnFailure|OnSuccess)[ \t]*=(.*\\\n)*.*`)
+var hooks = lazy.Regexp(`(?m)^[ \t]*(Exec\w+|OnFailure|OnSuccess)[ \t]*=(.*\\\n)*.*`)
 
 // trialUnit returns the text of the service with its drop-ins, for a trial that writes to the journal under a name.
 func (t Timer) trialUnit(name string) string {
@@ -69,7 +69,7 @@ func (t Timer) trialUnit(name string) string {
 	dropIns, _ := filepath.Glob(t.service() + ".d/*.conf") // The pattern is valid.
 	for _, file := range dropIns {
 		dropIn, _ := os.ReadFile(file) // systemd skips an unreadable one, too.
-		text += hooks.ReplaceAllString(string(dropIn), "") + "\n"
+		text += hooks().ReplaceAllString(string(dropIn), "") + "\n"
 	}
 	return text + "[Service]\nRestart=no\nStandardOutput=journal\nStandardError=journal\nSyslogIdentifier=" + name + "\n"
 }
