@@ -25,7 +25,8 @@ func (x *execution) reportStaleProcesses(ctx context.Context) {
 	hasStepsLeft := hostsOf(x.remaining())
 	check := func(h *hostState) {
 		hasOwnProcesses := x.Roots[h.name] == ""
-		if h.err != nil || h.conn == nil || h.isHeldBack || hasStepsLeft[h.name] || !hasOwnProcesses {
+		hasFinished := h.err == nil && h.conn != nil && !h.isHeldBack && !hasStepsLeft[h.name]
+		if !hasFinished || !hasOwnProcesses {
 			return
 		}
 		if s := x.stepThatNeedsRestarts(h); s != nil {

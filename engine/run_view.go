@@ -120,7 +120,8 @@ func (v stepView) TimesOfPrograms() (periods []contract.Period) {
 	mayHaveWritten := func(step *StepReport) bool {
 		isProgram := s.plan.registry[step.Action].Watch != nil || s.actions[step.Action].Watch != nil
 		isHere := step.On == "" || step.On == s.h.name
-		return isProgram && isHere && step.Effect != Reads && step.Status != StatusSkipped && !step.Started.IsZero()
+		hasStarted := step.Status != StatusSkipped && !step.Started.IsZero()
+		return isProgram && isHere && step.Effect != Reads && hasStarted
 	}
 	now := s.Now()
 	for run, steps := range attempts {

@@ -21,7 +21,7 @@ func TestDirectoryOfARunThatHasNotLoggedIt(t *testing.T) {
 	}{
 		"a relative name":         {[]string{"./sub/mine.yaml", "/site/mine.yaml"}, "/keys/" + DefaultExchange, "/site"},
 		"one name ends the other": {[]string{"sub/mine.yaml", "mine.yaml"}, "/keys", "/site"},
-		"the default exchange":    {[]string{"/site/sub/mine.yaml"}, "/work/" + DefaultExchange, "/work"},
+		"the default exchange":    {[]string{"/site/sub/mine.yaml"}, "/home/jane/" + DefaultExchange, "/home/jane"},
 		"no hint":                 {[]string{"/site/sub/mine.yaml"}, "/keys", ""},
 	} {
 		run := &history.Run{Origin: engine.Origin{Documents: map[string]string{}}}

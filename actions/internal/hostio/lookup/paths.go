@@ -122,7 +122,9 @@ func isNearMiss(name, other string) bool {
 	hasSameStem := strings.TrimSuffix(name, path.Ext(name)) == strings.TrimSuffix(other, path.Ext(other))
 	isShort := len(name) < 4 // Misspelt allows such a name no typo at all.
 	isSimilar := schema.Suggest(name, []string{other}) != ""
-	return name != other && (schema.Misspelt(name, []string{other}) != "" || isSimilar && (hasSameStem || isShort))
+	hasTypo := schema.Misspelt(name, []string{other}) != "" || isSimilar && isShort
+	hasOtherExtension := isSimilar && hasSameStem
+	return name != other && (hasTypo || hasOtherExtension)
 }
 
 // CheckDirectory returns a refusal unless files can be created in a directory of the host, once that has been made.
