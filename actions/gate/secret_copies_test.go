@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"certbook/actions/kube"
@@ -36,7 +37,11 @@ func secretList(t *testing.T, namespace, name string, data map[string][]byte) []
 }
 
 // TestPreflightFindsSecretCopies checks Secrets on only one host of a cluster.
-func TestPreflightFindsSecretCopies(t *testing.T) {
+// The search of all namespaces has a time limit. The clock of synctest stands still while the test computes, so a busy
+// machine cannot reach that limit.
+func TestPreflightFindsSecretCopies(t *testing.T) { synctest.Test(t, preflightFindsSecretCopies) }
+
+func preflightFindsSecretCopies(t *testing.T) {
 	n, _ := nodetest.Serving(t)
 	now, err := n.Now(t.Context())
 	require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"certbook/actions/internal/issue"
 	"certbook/actions/internal/kubeapi"
@@ -65,7 +66,9 @@ func (c *cluster) look(t *testing.T, m Master, maySearch bool) (r Report) {
 	return r
 }
 
-func TestOnlyARenewalSearches(t *testing.T) {
+func TestOnlyARenewalSearches(t *testing.T) { synctest.Test(t, onlyARenewalSearches) }
+
+func onlyARenewalSearches(t *testing.T) {
 	m := newMaster(t)
 	old := m.issue(m.ca, "kubernetes-admin", 5, client)
 	c := &cluster{secrets: map[string]kubetest.Signer{
@@ -103,7 +106,9 @@ func TestOnlyARenewalSearches(t *testing.T) {
 	}
 }
 
-func TestTenantsHideNoKnownCopy(t *testing.T) {
+func TestTenantsHideNoKnownCopy(t *testing.T) { synctest.Test(t, tenantsHideNoKnownCopy) }
+
+func tenantsHideNoKnownCopy(t *testing.T) {
 	m := newMaster(t)
 	old, served := m.issue(m.ca, "kubernetes-admin", 5, client), m.issue(m.etcd, "m1", 5, server, client)
 	c := &cluster{secrets: map[string]kubetest.Signer{"ci/admin": old}}
