@@ -16,6 +16,7 @@ insert:
     steps:
       - id: change
         action: http-request
+        on: controller
         with:
           method: GET
           url: ${vars.servicenow}/api/now/table/change_request?sysparm_fields=number,state&number=${vars.change}

@@ -20,6 +20,7 @@ insert:
     steps:
       - id: server
         action: http-request
+        on: controller
         when: '"masters" in host.groups'
         with:
           method: GET
@@ -39,6 +40,7 @@ insert:
 
       - id: servers
         action: http-request
+        on: controller
         when: not steps.server.skipped && not change.down
         with:
           method: GET
