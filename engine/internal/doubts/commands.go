@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine/language"
 	"certbook/schema"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
@@ -18,9 +19,6 @@ var (
 
 	substitution = lazy.Regexp(`\$\(([^()]*)\)`)
 	endOfCommand = lazy.Regexp("[;&|(\n`]")
-
-	// laterValue matches an expression whose value only the run knows.
-	laterValue = lazy.Regexp(`\$\{[^}]*\}`)
 
 	// withWildcard matches a path with a wildcard, but no flag, and no IPv6 address in the name of a directory.
 	// It captures the wildcard.
@@ -50,7 +48,7 @@ func (c Checker) Commands(step schema.Step, commands map[string]Command) {
 	for name, command := range commands {
 		program, arguments := programOf(command.Argv)
 		for _, word := range pathsAmong(program, arguments) {
-			match := withWildcard().FindStringSubmatch(laterValue().ReplaceAllString(word, "value"))
+			match := withWildcard().FindStringSubmatch(withoutExpressions(word))
 			if match == nil || !c.mayQuote(step.With[name]) {
 				continue
 			}
@@ -60,6 +58,19 @@ func (c Checker) Commands(step schema.Step, commands map[string]Command) {
 			}
 		}
 	}
+}
+
+// withoutExpressions returns a word with "value" in the place of each expression whose value only the run knows.
+func withoutExpressions(word string) (plain string) {
+	pieces, _ := language.Split(word)
+	for _, piece := range pieces {
+		text, isCode := piece.Content()
+		if isCode {
+			text = "value"
+		}
+		plain += text
+	}
+	return plain
 }
 
 // takesPaths are the programs that work on files, and expand no wildcard. Others, such as find, rsync or ssh, may.

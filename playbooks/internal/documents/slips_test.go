@@ -265,6 +265,8 @@ func TestCommandThatDoesSomethingElseIsRefused(t *testing.T) {
 			running("argv: [docker, restart, app], undo: [docker, stop, app]")),
 		with(running("argv: [tar, czf, x, --exclude, '*.key', '--exclude=*.crt', /a]"), running("argv: [tar, xf, x, --wildcards, -C, c, 'a/*']")),
 		with(running("argv: [rm, '${string(vars.port > 1 ? \"a/*\" : \"b\")}']")),
+		with(running(`argv: [rm, '/a/${fromJSON(steps.ask.stdout ?? "{}")?.name ?? "x"}']`),
+			running(`argv: [rm, '/a/${filter(split(steps.ask.stdout, " "), {# != ""})[0]}']`)),
 	)
 }
 
