@@ -309,6 +309,18 @@ plays:
       - {include: steps/stage-on-master.yaml, as: drop, when: vars.play_stage in steps.course.stages}
 
       - place: after_host
+
+      # The stage sign has given these copies both CAs.
+      - id: drop_kubeconfigs
+        action: copy-file
+        when: steps.course.drop && "masters" in host.groups
+        with:
+          src: /etc/kubernetes/admin.conf
+          dest: .kube/config
+          users: ${concat(["root"], steps?.expiry?.admins ?? [], vars.kubeconfig_users)}
+          merge: kubeconfig
+          optional: true
+          create: false
     finally:
       - place: always_after_host
 

@@ -11,12 +11,12 @@ import (
 	"certbook/schema/display"
 )
 
-// warnOfDroppedCAs names the kubeconfigs that trust both CAs of a rotation which is over. A rotation gives the copies
-// of admin.conf both in its stage sign, and does not change them again.
+// warnOfDroppedCAs names the kubeconfigs that trust both CAs of a rotation which is over. A rotation only updates the
+// copies of admin.conf that belong to administrators.
 func warnOfDroppedCAs(files []engine.File, ca kube.Found) (warnings []string) {
 	present := pki.ParseBundle(certificate.EncodeChain(ca.Chain))
 	isPresent := func(m pki.Member) bool { return present.Index(m.ID) >= 0 }
-	isDropped := func(m pki.Member) bool { return !isPresent(m) && slices.ContainsFunc(present, m.Related) }
+	isDropped := func(m pki.Member) bool { return m.Cert != nil && present.HasDropped(m.Cert) }
 	for _, file := range files {
 		config, _ := kubeconfig.ParseKubeconfig(file.Data) // A damaged one has no clusters.
 		for _, cluster := range config.Clusters {

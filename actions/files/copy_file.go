@@ -23,7 +23,9 @@ import (
 	"certbook/actions/internal/refusal"
 	"certbook/actions/internal/replaced"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
+	"certbook/actions/kube/pki"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/engine/host"
@@ -453,7 +455,8 @@ func (a *CopyFile) merge(ctx context.Context, p engine.Probe, dst, src []byte) (
 			return nil, err
 		}
 	}
-	return kubeconfig.MergeUser(dst, src, kubeconfig.MergeOptions{User: a.User, CA: a.cas, SameHost: a.From == "host"})
+	present := pki.ParseBundle(certificate.EncodeChain(a.cas))
+	return kubeconfig.MergeUser(dst, src, kubeconfig.MergeOptions{User: a.User, CA: a.cas, SameHost: a.From == "host", IsDropped: present.HasDropped})
 }
 
 // Apply implements engine.Applier.

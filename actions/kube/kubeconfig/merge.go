@@ -20,6 +20,9 @@ type MergeOptions struct {
 
 	// SameHost says that both files are used on one host, where equal URLs mean the same server.
 	SameHost bool
+
+	// IsDropped reports whether a rotation has dropped a CA, which dst then no longer trusts. It may be nil.
+	IsDropped func(*x509.Certificate) bool
 }
 
 // MergeUser copies the client certificate and key of the current user of src, a kubeconfig
@@ -87,7 +90,7 @@ func MergeUser(dst, src []byte, opt MergeOptions) ([]byte, error) {
 	if dst, err = hostLimits.apply(dst, edits...); err != nil {
 		return nil, err
 	}
-	return refreshCA(dst, user.CertData, cluster, ca)
+	return refreshCA(dst, user.CertData, cluster, ca, opt.IsDropped)
 }
 
 // keyFits returns an error if a key does not match the certificate. A redacted key cannot be

@@ -15,8 +15,8 @@ import (
 // refreshCA gives a new copy of the CA to the clusters in which a certificate is used. A copy
 // that is damaged or an earlier certificate of the same CA is replaced. Another CA is only
 // replaced for the server of src, whose own copy shows that ca is right; elsewhere it may be that
-// of a proxy.
-func refreshCA(dst, cert []byte, src Cluster, ca []*x509.Certificate) ([]byte, error) {
+// of a proxy. A copy that has the present CA only loses those that a rotation has dropped.
+func refreshCA(dst, cert []byte, src Cluster, ca []*x509.Certificate, isDropped func(*x509.Certificate) bool) ([]byte, error) {
 	k, err := ParseKubeconfig(dst)
 	if err != nil || !trustsSigner(src, ca) {
 		return dst, err
@@ -30,12 +30,17 @@ func refreshCA(dst, cert []byte, src Cluster, ca []*x509.Certificate) ([]byte, e
 			u, _ := k.user(x.User)
 			return x.Cluster == c.Name && bytes.Equal(u.CertData, cert)
 		})
-		if !used || !c.HasCA || trustsSigner(c, ca) {
+		if !used || !c.HasCA {
 			continue
 		}
 		bundle, _ := certificate.ParseChain(c.CAData) // empty if it is damaged
 		fresh := src.CAData
-		if at := slices.IndexFunc(bundle, func(old *x509.Certificate) bool { return certificate.HasKeyOf(old.RawSubjectPublicKeyInfo, ca[0]) }); at >= 0 {
+		if trustsSigner(c, ca) {
+			if isDropped == nil || !slices.ContainsFunc(bundle, isDropped) {
+				continue
+			}
+			fresh = certificate.EncodeChain(slices.DeleteFunc(bundle, isDropped))
+		} else if at := slices.IndexFunc(bundle, func(old *x509.Certificate) bool { return certificate.HasKeyOf(old.RawSubjectPublicKeyInfo, ca[0]) }); at >= 0 {
 			bundle[at] = ca[0]
 			fresh = certificate.EncodeChain(bundle)
 		} else if len(bundle) > 0 && c.Server != src.Server && !slices.ContainsFunc(ca, bundle[0].Equal) { // that is the old CA of a rotation

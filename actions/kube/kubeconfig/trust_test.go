@@ -12,7 +12,7 @@ import (
 
 func TestWhichCopiesOfTheCAAMergeReplaces(t *testing.T) {
 	ca, proxy := kubetest.NewCA(t, "kubernetes"), kubetest.NewCA(t, "proxy")
-	earlier := kubetest.Sign(t, ca.Cert, nil, ca.Key)
+	earlier, dropped := kubetest.Sign(t, ca.Cert, nil, ca.Key), kubetest.NewCA(t, "kubernetes")
 	admin := func() kubetest.Signer { return kubetest.Issue(t, ca, kubetest.Leaf(t, "admin")) }
 	src := kubetest.Kubeconfig("https://api", ca, admin(), Redacted)
 	for name, c := range map[string]struct {
@@ -23,12 +23,13 @@ func TestWhichCopiesOfTheCAAMergeReplaces(t *testing.T) {
 		"a damaged copy":                   {"https://proxy", []byte("x"), ca.PEM()},
 		"another CA for the same server":   {"https://api", proxy.PEM(), ca.PEM()},
 		"another CA for another server":    {"https://proxy", proxy.PEM(), proxy.PEM()},
+		"a CA that was dropped":            {"https://api", slices.Concat(ca.PEM(), dropped.PEM(), proxy.PEM()), slices.Concat(ca.PEM(), proxy.PEM())},
 	} {
 		dst := strings.NewReplacer(
 			kubetest.B64(ca.PEM()), kubetest.B64(c.copied),
 			"clusters:\n", "clusters:\n- {name: unused, cluster: {certificate-authority-data: eA==}}\n",
 		).Replace(string(kubetest.Kubeconfig(c.server, ca, admin(), Redacted)))
-		merged, err := MergeUser([]byte(dst), src, MergeOptions{})
+		merged, err := MergeUser([]byte(dst), src, MergeOptions{IsDropped: dropped.Cert.Equal})
 		require.NoError(t, err, name)
 		clusters := parse(t, merged).Clusters
 		require.Equal(t, "x", string(clusters[0].CAData), name)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/kube/certificate"
 	"certbook/schema/lazy"
 )
 
@@ -52,6 +53,12 @@ func (m Member) Related(other Member) bool { return m.Replaces(other.ID) || othe
 
 // Bundle is the members of a public file, in their order. The first one signs.
 type Bundle []Member
+
+// HasDropped reports whether a CA is the one that a rotation has taken out of the bundle.
+func (b Bundle) HasDropped(ca *x509.Certificate) bool {
+	m := ParseBundle(certificate.EncodeChain([]*x509.Certificate{ca}))[0]
+	return b.Index(m.ID) < 0 && slices.ContainsFunc(b, m.Related)
+}
 
 // ParseBundle returns the certificates and public keys of a PEM text.
 func ParseBundle(text []byte) (b Bundle) {

@@ -3,6 +3,7 @@
 package cas_test
 
 import (
+	"encoding/base64"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -57,6 +58,8 @@ func TestRotatedCAReplacesTheOldOne(t *testing.T) {
 	s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
 	oldCA := savedCopy(t, s.PKI("m1", "ca.crt"))
 	oldLeaf := savedCopy(t, s.PKI("m1", "apiserver.crt"))
+	rootsConfig := s.PKI("m3", "../../../root/.kube/config")
+	nodetest.Put(t, rootsConfig, nodetest.Text(t, s.PKI("m3", "../admin.conf")), 0o600)
 
 	s.Ends(clitest.AttentionCode, "run", "rotate-ca", "--yes", "--set", "stage=sign")
 	for _, master := range clitest.SandboxMasters {
@@ -71,6 +74,8 @@ func TestRotatedCAReplacesTheOldOne(t *testing.T) {
 		require.False(t, clitest.OpenSSLAccepts(t, s.PKI(master, "ca.crt"), oldLeaf, 0), "%s no longer trusts the old CA", master)
 		require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m1", "ca.crt"), s.PKI(master, "apiserver.crt"), 0), master)
 	}
+	presentCA := base64.StdEncoding.EncodeToString([]byte(nodetest.Text(t, s.PKI("m3", "ca.crt"))))
+	require.Contains(t, nodetest.Text(t, rootsConfig), "certificate-authority-data: "+presentCA+"\n", "root's kubeconfig trusts only the new CA")
 	require.Contains(t, s.Ends(0, "check"), "are valid and in use")
 }
 
