@@ -31,7 +31,12 @@ steps:
   - id: result
     name: that the new certificates are valid
     action: check-expiry
-    with: {before: "${vars.renew_before}", missing: "${vars.missing}", add_sans: "${vars.add_sans}", users: "${vars.kubeconfig_users}", final: true}
+    with:
+      before: ${vars.renew_before}
+      missing: ${vars.missing}
+      add_sans: '${"all" in vars.names || "apiserver" in vars.names ? vars.add_sans : []}' # Otherwise they are for etcd.
+      users: ${vars.kubeconfig_users}
+      final: true
 
   # The run fails only for certificates that it renewed. Anything else that is
   # wrong on this master is reported with a fix, and does not cause a

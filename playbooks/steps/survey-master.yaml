@@ -5,7 +5,12 @@ steps:
   # Step 1 of a renewal: find out which certificates are due.
   - id: expiry
     action: check-expiry
-    with: {before: "${vars.renew_before}", missing: "${vars.missing}", add_sans: "${vars.add_sans}", users: "${vars.kubeconfig_users}", keys: true}
+    with:
+      before: ${vars.renew_before}
+      missing: ${vars.missing}
+      add_sans: '${"all" in vars.names || "apiserver" in vars.names ? vars.add_sans : []}' # Otherwise they are for etcd.
+      users: ${vars.kubeconfig_users}
+      keys: true
 
   # This step checks for root, kubeadm's version, another running kubeadm, free
   # space, clocks and matching keys. It warns of anything else that renews

@@ -40,3 +40,11 @@ func TestCheckReportsASANThatTheInventoryAsksFor(t *testing.T) {
 	require.Zero(t, status())
 	s.Ends(0, "check")
 }
+
+func TestSANForEtcdIsNotAskedOfTheAPIServer(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 200*24*time.Hour, func(string) {})
+	s.Ends(0, "run", "--yes")
+	run := s.Ends(0, "run", "--yes", "--set", "names=[etcd-server]", "--set", "add_sans=[etcd.example]")
+	require.NotContains(t, run, "is not valid for etcd.example")
+}
