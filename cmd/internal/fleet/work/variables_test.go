@@ -62,3 +62,22 @@ func TestClusterOnlyGoesWithoutOptionalVariablesOfOtherSites(t *testing.T) {
 	assert.Equal(t, "warning: this cluster has no variable \"zone\", and goes without it\n", notices.String())
 	assert.Equal(t, []string{"zone=a", "rack=7", "replicas=2", "force=true"}, c.WithoutLacked(t.Context(), playbook, nil).Set)
 }
+
+func TestExchangeOfTheInventoryIsOnlyDividedForAPlaybookThatReadsIt(t *testing.T) {
+	c, own := withVariables(t)
+	c.Name = "prod"
+	require.NoError(t, os.WriteFile(c.Inventory, []byte(`version: 1
+vars: {exchange: /srv/requests}
+hosts:
+  m1: {address: m1.invalid}
+groups:
+  masters: {hosts: [m1]}
+`), 0o600))
+	for playbook, want := range map[string]string{"renew": "/srv/requests/prod", "prune": "/srv/requests", own: "/srv/requests"} {
+		job, err := c.Load(t.Context(), playbook)
+		require.NoError(t, err, playbook)
+		plan, err := job.Compile()
+		require.NoError(t, err, playbook)
+		assert.Equal(t, want, plan.Hosts["m1"].Vars["exchange"], playbook)
+	}
+}

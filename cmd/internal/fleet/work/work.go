@@ -52,6 +52,9 @@ func (c Cluster) loadWithOwnExchange(load func(launch.Options) (*launch.Job, err
 	if err != nil {
 		return nil, err
 	}
+	if !plan.Reads("exchange") { // The inventory may set it for other playbooks, but this one would refuse it in --set.
+		return job, nil
+	}
 	for _, name := range plan.HostNames() {
 		if dir, ok := plan.Hosts[name].Vars["exchange"].(string); ok && dir != "" {
 			c.Set = append(slices.Clip(c.Set), "exchange="+strconv.Quote(filepath.Join(dir, c.Name)))
