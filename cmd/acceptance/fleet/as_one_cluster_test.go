@@ -4,8 +4,10 @@ package fleet_test
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -75,6 +77,25 @@ func TestTimerOfAFleetFailsEveryNightInTheLastDays(t *testing.T) {
 	failsTonight()
 	onFleet(3, "status")
 	onFleet(3, "check")
+}
+
+func TestTimerOfAFleetForgetsTheLastDaysOfAClusterWhoseRunHasOutlivedIt(t *testing.T) {
+	t.Parallel()
+	g := fleetOfOne(t, sandbox.ValidFor)
+	timer := []string{"fleet", "run", g.path("fleet.yaml"), "--unattended", "--run-dir", g.path("runs")}
+	taskHas := func(field string) func() bool {
+		return func() bool {
+			files, _ := filepath.Glob(g.path("runs/fleets/*/clusters/c1/tasks/*.json"))
+			return len(files) == 1 && strings.Contains(nodetest.Text(t, files[0]), field)
+		}
+	}
+	killed := clitest.Start(t, timer...)
+	require.Eventually(t, taskHas(`"run":`), clitest.Patience, clitest.Tick)
+	killed.Interrupts(t, syscall.SIGKILL)
+	killed.Ends(t)
+	require.Eventually(t, taskHas(`"report":`), clitest.Patience, clitest.Tick)
+
+	require.NotContains(t, ends(t, 0, timer...), "less than 10d left")
 }
 
 func TestTimerOfAFleetNamesTheProcessesWithOldCertificates(t *testing.T) {

@@ -141,6 +141,9 @@ func (d *driver) Ask(q fleet.Question, done func([]fleet.Standing, bool)) error 
 	for _, m := range d.Rollout.Members {
 		seen := d.Clusters[m.Name]
 		seen.Inventory = d.clusters[m.Name].Inventory
+		if m.Changed { // If the rollout was killed during the run, it has only seen the old certificates.
+			seen.LastDays = m.LastDays
+		}
 		switch {
 		case m.Outcome == fleet.Attention && seen.Outcome != fleet.Attention: // Otherwise its verification has given the reason.
 			seen.At, seen.Next = d.Now(), nil
