@@ -166,12 +166,12 @@ func (x *execution) report(ctx context.Context) *OpenRun {
 	rep.addLeftOut(x.leftOut, x.readLeftOut)
 	x.actions.conclude(rep)
 
+	rep.Err = errs.ErrorOrNil()
 	run := &OpenRun{Report: rep, x: x, errs: errs}
 	if x.plan.Run.Plan {
 		run.Finish(nil)
 		return run
 	}
-	rep.Err = errs.ErrorOrNil()
 	rep.remove(x.secrets)
 	return run
 }
@@ -193,13 +193,12 @@ func (run *OpenRun) Finish(sent []Event) {
 	})
 
 	if x.logErr != nil { // The last event may have caused this, so the outcome is decided again.
-		errs = multierror.Append(errs, x.logErr)
+		rep.Err = multierror.Append(errs, x.logErr)
 		rep.Outcome, rep.stop = OutcomeUnchanged, ""
 		if x.anyChanged() {
 			rep.Outcome = OutcomePartial
 		}
 	}
-	rep.Err = errs.ErrorOrNil()
 	rep.Ended = x.Now().UTC()
 	rep.remove(x.secrets) // The caller may have added hosts and findings.
 }

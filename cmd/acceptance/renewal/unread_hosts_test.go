@@ -35,6 +35,13 @@ const (
 	neverRead   = "cannot check gone, whose certificates have never been read"
 )
 
+func TestRunOfCheckSaysWhyItsOnlyWorkerCannotBeRead(t *testing.T) {
+	t.Parallel()
+	s := newSplitSandbox(t, 300*nodetest.Day)
+	s.setGroups(onlyMasters + ", workers: {hosts: [gone]}")
+	require.Contains(t, s.ends(1, "run", "check", "--yes", "--limit", "gone"), "connection refused")
+}
+
 func TestWorkerThatWasNeverReadIsAFinding(t *testing.T) {
 	t.Parallel()
 	s := newSplitSandbox(t, 300*nodetest.Day)
