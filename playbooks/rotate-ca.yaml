@@ -26,7 +26,7 @@ vars:
   leave_out: {default: [], about: "What may stay behind: workers by node name, pods, Secrets and ConfigMaps as NAMESPACE/NAME or NAMESPACE/*, and files."}
 
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, each run performs one stage, and you restart them."}
-  kubeconfig_users: {default: [], about: Users on each control-plane node whose ~/.kube/config is updated.}
+  kubeconfig_users: {default: [], about: Users besides root and the administrators whose ~/.kube/config on a control-plane node is updated.}
 
 include_vars: [vars/restarts.yaml, vars/retention.yaml]
 

@@ -59,9 +59,9 @@ func RenewSpec() engine.Spec {
 		Scope:    engine.ScopeSiteService,
 		Role:     engine.RoleRenewsDue,
 		Summary:  "renew your own services' certificates, then reload and verify the services",
-		Doc: `Each certificate that is due gets a new key, which stays on its host. It keeps its
-subject, SANs, extensions and chain, and its files keep their owner, mode and links. The
-CA signs on the host that has its key. For an external CA the step writes a CSR, and
+		Doc: `Each certificate that is due usually gets a new key, which stays on its host. It keeps
+its subject, SANs, extensions and chain, and its files keep their owner, mode and links.
+The CA signs on the host that has its key. For an external CA the step writes a CSR, and
 installs the certificate on a later run. The old files are saved for a rollback.
 
 The key is kept if an unlisted certificate beside it uses that key; that certificate is

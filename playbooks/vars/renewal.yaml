@@ -23,7 +23,7 @@ vars:
     about: Directory on the controller for CSRs to an external CA. It holds no secrets.
 
   # The copies of root and of the administrators are updated anyway, if they exist.
-  kubeconfig_users: {default: [], about: Users on each control-plane node whose ~/.kube/config gets the renewed admin certificate.}
+  kubeconfig_users: {default: [], about: Users besides root and the administrators whose ~/.kube/config on a control-plane node gets the renewed admin certificate.}
 
   # The kubelet normally renews this certificate long before. If less than this is
   # left, that has failed, and it is renewed here.
