@@ -8,7 +8,7 @@ description: a window, a snapshot, a load balancer, a drain and a notification
 vars:
   careful: true     # Save a snapshot of etcd, and drain the masters.
   at: ""            # To see another time: certbook plan --set 'at=2026-01-09 23:00'
-  webhook: https://chat.example.net/hooks/certbook
+  webhook: https://chat.example.net/hooks/certbook    # belongs into the inventory's secrets
 
   # This command on lb1 talks to haproxy. haproxy.cfg needs the line
   # "stats socket /run/haproxy/admin.sock mode 600 level admin", and the servers

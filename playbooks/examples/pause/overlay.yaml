@@ -9,7 +9,7 @@ vars:
 
 insert:
   # Give this overlay last, so that a drained master is back in service before the
-  # pause. After the pause, the gate of the next master checks the cluster again.
+  # pause. After the pause, the health gate checks the cluster again.
   - at: always_after_host
     steps:
       - id: pause
