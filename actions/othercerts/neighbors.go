@@ -225,6 +225,10 @@ func refuseKeptKeys(ctx context.Context, p engine.Probe, certs []*Certificate, l
 		if len(c.neighbors.sharing) > 0 {
 			why := display.Message("a rotation gives it a new key, but its key is also used by %s", record.Names(c.neighbors.sharing))
 			c.Problem = &engine.Finding{What: display.Message("%s cannot be renewed: %s", c.Path, why), Cure: c.cureForNeighbor()}
+		} else if len(c.neighbors.unsearched) > 0 {
+			why := display.Message("a rotation gives it a new key, but %s cannot be searched for other certificates with the old one", record.Names(c.neighbors.unsearched))
+			cure := display.Message("move the certificate and its key to a directory of their own, and correct their entry in other_certificates")
+			c.Problem = &engine.Finding{What: display.Message("%s cannot be renewed: %s", c.Path, why), Cure: cure}
 		}
 	}
 	return nil

@@ -65,8 +65,8 @@ The CA signs on the host that has its key. For an external CA the step writes a 
 installs the certificate on a later run. The old files are saved for a rollback.
 
 The key is kept if an unlisted certificate beside it uses that key; that certificate is
-a finding, and keeps a rotation from signing. The key is also kept if its directory is
-too large to search.
+a finding. The key is also kept if its directory is too large to search. The new CA of a
+rotation signs no kept key.
 
 Then each unit or container is reloaded once, and its port must serve the new
 certificate. After a rollback it is reloaded again.

@@ -39,6 +39,11 @@ openssl req -new -newkey rsa:2048 -nodes -subj /CN=proxy -keyout ../../site/tls.
 	require.Equal(t, nodetest.Text(t, site+"/copy.crt"), nodetest.Text(t, site+"/tls.crt"))
 
 	require.NoError(t, os.Remove(site+"/copy.crt"))
+	inPKI(t, s, `for n in $(seq 21); do openssl x509 -in ca.crt -outform DER -out ../../site/$n.cer; done`)
+	require.Contains(t, rotate(3), "/etc/site cannot be searched for other certificates")
+	require.Equal(t, oldKey, nodetest.Text(t, site+"/tls.key"))
+
+	inPKI(t, s, `rm ../../site/*.cer`)
 	rotate(3)
 	require.NotEqual(t, oldKey, nodetest.Text(t, site+"/tls.key"))
 	rotate(0, "--set", "stage=drop")
