@@ -154,13 +154,15 @@ func reduceForKubeadm(c *x509.Certificate) (lost []string) {
 	before := traits(c)
 	c.Subject = pkix.Name{CommonName: c.Subject.CommonName, Organization: c.Subject.Organization}
 	c.URIs, c.EmailAddresses, c.UnknownExtKeyUsage = nil, nil, nil
+	c.CRLDistributionPoints, c.OCSPServer, c.IssuingCertificateURL = nil, nil, nil
 	c.KeyUsage &= issue.KubeadmUsage
 	return slices.DeleteFunc(before, func(trait string) bool { return slices.Contains(traits(c), trait) })
 }
 
-// traits lists the parts of a certificate's subject, its names and its usages.
+// traits lists the parts of a certificate's subject, its names, its usages and the addresses of its issuer.
 func traits(c *x509.Certificate) []string {
-	return slices.Concat(strings.Split(certificate.Subject(c), ","), certificate.SANs(c), certificate.KeyUsages(c), certificate.EKUs(c))
+	return slices.Concat(strings.Split(certificate.Subject(c), ","), certificate.SANs(c), certificate.KeyUsages(c), certificate.EKUs(c),
+		c.CRLDistributionPoints, c.OCSPServer, c.IssuingCertificateURL)
 }
 
 // expected returns what the successor is judged by.

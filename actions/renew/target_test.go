@@ -2,6 +2,7 @@ package renew
 
 import (
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"testing"
 
 	"certbook/actions/internal/issue"
@@ -78,4 +79,17 @@ func TestServedCertificateIsFoundAtThePortOfItsFile(t *testing.T) {
 	m := newFakeMaster(t)
 	peer := target{Found: kube.Find(kube.Inventory(m.layout(), nil), "etcd-peer")}
 	require.Equal(t, certificate.EncodeChain(peer.Chain), m.facts().stillServed(t.Context(), m.layout(), peer.Path))
+}
+
+func TestWhatKubeadmDropsIsNamed(t *testing.T) {
+	handMade := x509.Certificate{
+		Subject:               pkix.Name{CommonName: "kube-apiserver"},
+		DNSNames:              []string{"kubernetes"},
+		EmailAddresses:        []string{"ops@example.net"},
+		CRLDistributionPoints: []string{"http://pki.example.net/ca.crl"},
+	}
+	lost := reduceForKubeadm(&handMade)
+	require.Len(t, lost, 2)
+	require.Contains(t, lost[0], "ops@example.net")
+	require.Equal(t, "http://pki.example.net/ca.crl", lost[1])
 }
