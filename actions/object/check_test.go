@@ -2,6 +2,7 @@ package object
 
 import (
 	"context"
+	"strconv"
 	"testing"
 
 	"certbook/actions/node/nodetest"
@@ -71,6 +72,18 @@ func TestNullsInANewObject(t *testing.T) {
 	c := newCluster(t)
 	nodetest.RunStep(t, action(t, "r1", "{"+secretIdentity+", type: null, stringData: {user: new}}"), c)
 	require.Equal(t, texts{"user": "new"}, c.data(t))
+}
+
+func TestANullInDataKeepsWhatStringDataSets(t *testing.T) {
+	t.Parallel()
+	for _, data := range []string{"null", "{user: null}"} {
+		c := newCluster(t)
+		for i, user := range []string{"created", "changed"} {
+			manifest := "{" + secretIdentity + ", data: " + data + ", stringData: {user: " + user + "}}"
+			nodetest.RunStep(t, action(t, "r"+strconv.Itoa(i), manifest), c)
+			require.Equal(t, texts{"user": user}, c.data(t), manifest)
+		}
+	}
 }
 
 // TestPartialManifestOfAMissingObject has the answer of Kubernetes 1.34.

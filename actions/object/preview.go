@@ -113,7 +113,7 @@ func (a *kubeObject) dryRun(ctx context.Context, c client, run runner, dir chang
 		seen.cleared = seen.now
 	}
 	if c.id.is("Secret") {
-		seen.manifest = fields.WithNullsInData(seen.manifest)
+		seen.manifest = fields.WithNullsInData(seen.manifest, list[2])
 	}
 	seen.applied = fields.WithOldOrder(list[2], seen.now, seen.manifest)
 	seen.nulls = fields.WithAliases(fields.UnmetNulls(seen.applied, seen.manifest), seen.applied)

@@ -169,6 +169,12 @@ func TestIsInReplacedList(t *testing.T) {
 	require.False(t, IsInReplacedList(Object{}, Path{"whole", "[name=a]", "key"}))
 }
 
+func TestNullForTheDataOfASecretRemovesTheOtherKeys(t *testing.T) {
+	applied := parse(t, "{data: {a: new, b: old}}")
+	manifest := WithNullsInData(parse(t, "{data: null, stringData: {a: new}}"), applied)
+	require.Equal(t, "[data.b]", names(UnmetNulls(applied, manifest)))
+}
+
 // TestNullRemovesItsField has the answers of Kubernetes 1.34 in applied and cleared.
 func TestNullRemovesItsField(t *testing.T) {
 	for name, c := range map[string]struct{ now, manifest, applied, patch, cleared, want string }{

@@ -47,12 +47,21 @@ func partsInManifest(path Path, applied, manifest any) []string {
 	return names
 }
 
-// WithNullsInData returns the manifest of a Secret with the nulls of its stringData in its data, where the keys are stored.
-func WithNullsInData(manifest Object) Object {
+// WithNullsInData returns the manifest of a Secret with a null in its data for each key to remove, because the keys are
+// stored there. As in the API server, stringData overrides data. applied is the result of a server-side apply.
+func WithNullsInData(manifest, applied Object) Object {
 	texts, _ := manifest["stringData"].(Object)
+	if isNull(manifest["data"]) && len(texts) > 0 { // The field must stay for stringData, so each key gets the null.
+		stored, _ := applied["data"].(Object)
+		for key := range stored {
+			manifest = With(manifest, Path{"data", key}, null{})
+		}
+	}
 	for key, text := range texts {
 		if isNull(text) {
 			manifest = With(With(manifest, Path{"stringData", key}, nil), Path{"data", key}, null{})
+		} else if isNull(Get(manifest, "data", key)) {
+			manifest = With(manifest, Path{"data", key}, nil)
 		}
 	}
 	return manifest
