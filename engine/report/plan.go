@@ -16,12 +16,19 @@ import (
 // Plan writes what a run would change: a summary, and then each change once for all hosts that
 // have it, in the order in which a run makes them. With s.Verbose it lists all steps by host.
 func Plan(w io.Writer, rep *engine.Report, s Style) {
+	if !s.Verbose {
+		Summary(w, rep, s)
+	}
+	PlanDetails(w, rep, s)
+}
+
+// PlanDetails writes a [Plan] without its summary.
+func PlanDetails(w io.Writer, rep *engine.Report, s Style) {
 	if s.Verbose {
 		planSteps(w, rep, s)
 		return
 	}
 	p := readPlan(rep, s)
-	p.writeSummary(w)
 	p.writeUnreachable(w, s)
 	if len(p.plays) < 2 {
 		p.writeRows(w, "", p.rows, s)
@@ -48,9 +55,8 @@ func Plan(w io.Writer, rep *engine.Report, s Style) {
 }
 
 // Summary writes the sentences with which [Plan] begins: what a run would do, and what that costs.
-func Summary(w io.Writer, rep *engine.Report, s Style) { readPlan(rep, s).writeSummary(w) }
-
-func (p *planned) writeSummary(w io.Writer) {
+func Summary(w io.Writer, rep *engine.Report, s Style) {
+	p := readPlan(rep, s)
 	fmt.Fprintln(w, p.paint(bold, broken(display.Wrap(p.summary(), p.Width, 0))))
 }
 

@@ -152,14 +152,15 @@ func (l job) confirmPlan(ctx context.Context) error {
 		found.Language = style.Language
 		fmt.Fprintln(std.err, display.Wrap(found.Resuming(rep.Origin.Playbook)+".", style.Width, 0))
 	}
-	report.Plan(std.err, rep.shownBeforeNext(), style)
 	l.prompts.out.Warned(rep.Report)
 	if rep.Err != nil {
+		report.Plan(std.err, rep.shownBeforeNext(), style)
 		return l.failedPlan(rep, display.Message("the run was not started"))
 	}
+	report.PlanDetails(std.err, rep.Report, style)
 	fmt.Fprintln(std.err)
 	printCluster(std, rep.Origin)
-	report.Summary(std.err, rep.shownBeforeNext(), style) // The beginning of the plan may have left the screen.
+	report.Summary(std.err, rep.Report, style) // It comes last, because the beginning of a long plan leaves the screen.
 	l.printLacking(rep)
 	yes, err := l.prompts.Confirm(ctx, display.Message("Run this plan?"))
 	if err != nil {
