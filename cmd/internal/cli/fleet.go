@@ -110,6 +110,9 @@ func (j *fleetJob) open(args []string) (err error) {
 func (j *fleetJob) readFleet() (err error) {
 	l := newJob(j.std, j.docs, j.options)
 	l.settings.WhyWait = nil // The fleet holds the advice back itself.
+
+	// Clusters share their documents, and each cluster reads them several times.
+	l.settings.Notices = live.WithoutRepeats(l.settings.Notices)
 	j.prompts, j.Controller = l.prompts, &standalone.Controller{Options: l.settings, Forks: j.conn.Forks}
 	j.Options.Forks = 0 // of the hosts in one cluster
 	if j.RunDir, err = filepath.Abs(j.runDir); err != nil {

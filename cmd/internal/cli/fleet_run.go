@@ -16,6 +16,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/standalone"
 	fleetview "certbook/cmd/internal/fleet/view"
+	"certbook/cmd/internal/live"
 	"certbook/engine"
 	"certbook/engine/timer"
 	"certbook/playbooks/launch"
@@ -341,10 +342,12 @@ func lintFleets(ctx context.Context, std streams, docs documents, args []string)
 	if docs.Inventory != "" {
 		return usageError{display.Errorf("--%s is for one cluster, but %s is a fleet; leave it out", "inventory", args[0])}
 	}
+	settings := newJob(std, docs, options{}).settings
+	settings.Notices = live.WithoutRepeats(settings.Notices)
 	for _, file := range slices.DeleteFunc(slices.Clone(args), func(name string) bool { return !isFleet(name) }) {
 		f, err := fleet.Load(file)
 		for i := 0; err == nil && i < len(books); i++ {
-			c := standalone.Controller{Runner: fleet.Runner{Fleet: f}, Options: newJob(std, docs, options{}).settings, Forks: 4}
+			c := standalone.Controller{Runner: fleet.Runner{Fleet: f}, Options: settings, Forks: 4}
 			unused := map[string]bool{} // Clusters share their overlays.
 			warn := warnOfQuestions(std)
 			compiled := func(cluster string, job *launch.Job, plan *engine.Plan) {

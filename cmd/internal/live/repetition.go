@@ -1,7 +1,9 @@
 package live
 
 import (
+	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"certbook/engine"
@@ -49,6 +51,21 @@ func (o *Output) newWarnings(e engine.Event, isVerbose bool) (list []string) {
 		o.warned[shown] = true
 	}
 	return list
+}
+
+// WithoutRepeats returns a writer that passes each text on only once. It may be used concurrently if w may.
+func WithoutRepeats(w io.Writer) io.Writer { return &onceWriter{w: w} }
+
+type onceWriter struct {
+	w       io.Writer
+	written sync.Map
+}
+
+func (o *onceWriter) Write(p []byte) (int, error) {
+	if _, isRepeated := o.written.LoadOrStore(string(p), true); isRepeated {
+		return len(p), nil
+	}
+	return o.w.Write(p)
 }
 
 // heldErrors keeps the errors of failed steps out of the lines, because the command ends with them.
