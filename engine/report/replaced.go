@@ -66,5 +66,5 @@ func Copies(list []Replaced, now time.Time, s Style) []Line {
 		expiry = display.Message("kubeconfigs copied from the old %s start expiring on %s", files, when)
 	}
 	text := display.Message("%s; the new one is on the masters, and 'certbook kubeconfig' updates yours", expiry)
-	return []Line{{s.Say("copies"), s.Text(text)}}
+	return []Line{{s.Say("note"), s.Text(text)}}
 }

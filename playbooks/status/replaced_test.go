@@ -11,7 +11,7 @@ import (
 
 func TestStatusKeepsTheEndOfOldCopies(t *testing.T) {
 	end := now.Add(240 * time.Hour)
-	said := "copies        kubeconfigs copied from the old admin.conf expire on " + end.Format("2 Jan 2006, 15:04 UTC")
+	said := "note          kubeconfigs copied from the old admin.conf expire on " + end.Format("2 Jan 2006, 15:04 UTC")
 	afterRenewal := func() *machine {
 		m, rep := newMachine(t), renewed()
 		done := &rep.Steps["m1"][0].Done[0]
@@ -25,9 +25,9 @@ func TestStatusKeepsTheEndOfOldCopies(t *testing.T) {
 	}
 	m := afterRenewal()
 	m.now = end.Add(time.Second)
-	require.NotContains(t, m.text(), "copies")
+	require.NotContains(t, m.text(), "kubeconfigs copied")
 
 	m = afterRenewal()
 	m.check(withOutputs(found(true, 365), func(e *certs.Expiry) { e.Certificates[0].SHA256 = "ab" }))
-	require.NotContains(t, m.text(), "copies", "a rollback has brought it back")
+	require.NotContains(t, m.text(), "kubeconfigs copied", "a rollback has brought it back")
 }
