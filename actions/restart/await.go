@@ -57,7 +57,7 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 					return false, "", fmt.Errorf("no new container, and the kubelet cannot be restarted: %w", err)
 				}
 			}
-			return false, "no new container", nil
+			return false, "no new container yet", nil
 		})
 		if err != nil {
 			return err

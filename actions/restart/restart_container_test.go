@@ -271,7 +271,7 @@ func TestRestartContainerGone(t *testing.T) {
 		a, began := restart("auto"), time.Now()
 		err := a.Apply(t.Context(), n)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.EqualError(t, err, "etcd: no new container (waited 1m0s)")
+		require.EqualError(t, err, "etcd: no new container yet (waited 1m0s)")
 		require.LessOrEqual(t, time.Since(began), a.Wait.Std()+30*time.Second)
 		require.Equal(t, []string{"stop kube-apiserver-m1", "stop etcd-m1"}, n.Actions)
 	})

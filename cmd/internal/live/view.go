@@ -173,7 +173,7 @@ func (v *liveView) table(names []string, now time.Time) []string {
 		h := v.hosts[name]
 		note := h.note
 		if left := h.until.Sub(now); left > 0 {
-			note = "gives up in " + display.Duration(left) + ": " + note
+			note = "waiting up to " + display.Duration(left) + ": " + note
 		}
 		if h.cause != "" {
 			note = strings.TrimPrefix(note+"; "+h.cause, "; ")
