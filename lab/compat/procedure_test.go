@@ -30,7 +30,7 @@ func TestStoredProcedure(t *testing.T) {
 			label = `as on \d+ \w+ \d+`
 		}
 		require.Regexp(u, `Renew `+label+`:\n +certbook run .*incident.yaml -f \S+window.yaml --set keep_backups=3.*\n`+
-			`or without incident.yaml \(turns off backup_kubernetes\), window.yaml \(your steps window\) and keep_backups:`,
+			`or without incident.yaml \(turns off backup_kubernetes\), window.yaml \(your steps window\) and the variable keep_backups:`,
 			u.want(3, u.now, "check --warn 400d"+hosts).stdout)
 
 		u.write("new/inventory.yaml", read(u, u.dir, "inventory.yaml"))

@@ -184,7 +184,7 @@ func (o *operator) follow(s situation, master string) {
 	said := s.arise(o, master) + o.statusOfWest()
 	var tried []string
 	for line := range strings.Lines(said) {
-		if strings.HasPrefix(line, "  or run as ") && strings.Contains(said, "is unfinished") {
+		if strings.HasPrefix(line, "  to run as ") && strings.Contains(said, "is unfinished") {
 			continue // That command was offered instead of the run that is now unfinished.
 		}
 		for _, command := range offersIn(line) {

@@ -49,7 +49,7 @@ func TestRunNoticesWhatItLacks(t *testing.T) {
 
 	_, asked := r.answer(ours+" --set text=b", "yes")
 	require.Regexp(t, `to run with those steps: certbook run \S+ours.yaml .*-f \S+gate.yaml\nRun this plan\?`, asked)
-	require.Contains(t, asked, "go on without gate.yaml (your steps hold), but with text")
+	require.Contains(t, asked, "this one is run without gate.yaml (your steps hold), but with the variable text")
 	require.Contains(t, r.says(0, "audit show -o json"), lacking)
 	require.NotContains(t, r.says(0, ours+" --yes --set text=c"), "lacks", "the user has gone on without them")
 

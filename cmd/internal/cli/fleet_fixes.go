@@ -85,7 +85,7 @@ func (j *fleetJob) differences(clusters []string) (lines []string) {
 			lines = append(lines, display.Message("%s: %s", r.WithSteps, command))
 		case r.SecondLabel != "":
 			lines = append(lines, display.Message("note: %s", display.Remedies(display.Message("there are two commands for %s", display.Names(r.Clusters, 8)),
-				display.Message("go on %s", todaysLabel), display.Message("%s: %s", display.Message("or run %s", oldLabel), command))))
+				display.Message("this one is run %s", todaysLabel), display.Message("%s: %s", display.Message("to run %s", oldLabel), command))))
 		}
 	}
 	return lines

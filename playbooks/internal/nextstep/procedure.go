@@ -100,9 +100,9 @@ func (a Adviser) Lacks() (warnings, notes []string) {
 		notes = append(notes, note)
 	}
 	if c.DiffersBesidesSteps() {
-		ways := []string{display.Message("go on %s", c.TodaysLabel())}
+		ways := []string{display.Message("this one is run %s", c.TodaysLabel())}
 		if len(c.Lacking) == 0 { // Otherwise the warning has the old command.
-			ways = append(ways, a.withOldCommand(display.Message("or run %s", c.OldLabel()), c))
+			ways = append(ways, a.withOldCommand(display.Message("to run %s", c.OldLabel()), c))
 		}
 		notes = append(notes, display.Remedies(display.Message("this command differs from that of the cluster's last run"), ways...))
 	}

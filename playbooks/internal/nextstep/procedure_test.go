@@ -90,7 +90,7 @@ func TestRunGetsOneNoteOnOtherDifferences(t *testing.T) {
 	warnings, notes := s.adviser("renew force=true").Lacks()
 	assert.Empty(t, warnings)
 	require.Len(t, notes, 1)
-	assert.Regexp(t, `go on without long \(sets validity\) and keep_for; or run as on .*: certbook run renew --set force=true .*-f long --set keep_for=1y`,
+	assert.Regexp(t, `this one is run without long \(sets validity\) and the variable keep_for; to run as on .*: certbook run renew --set force=true .*-f long --set keep_for=1y`,
 		s.short(notes...))
 
 	s.addToInventory("vars: {validity: 1825d, keep_for: 365d}")
@@ -103,12 +103,12 @@ func TestLoadedDocumentsDecideTheChoice(t *testing.T) {
 		{"patient", "", "patient", "without patient (changes gate)", "patient"},
 		{"incident", "", "", "without incident (turns off backup_kubernetes)", ""},
 		{"window thaw", "", "", "without thaw (turns off window)", ""},
-		{"restart=none", "", "", "without restart", ""},
-		{"smoke team=dev", "overlays: [smoke]", "", "without team", ""},
+		{"restart=none", "", "", "without the variable restart", ""},
+		{"smoke team=dev", "overlays: [smoke]", "", "without the variable team", ""},
 		{"window long", "overlays: [window, long]", "", "", ""},
-		{"validity=5y", "vars: {validity: 90d}", "", "without validity", ""},
-		{"ticket change=1", "", "ticket change=REDACTED", "without ticket (your steps ticket) and change", "change=REDACTED"},
-		{"frozen stage=prod", "overlays: [frozen]", "frozen stage=REDACTED", "without frozen (your steps freeze) and stage", "stage=REDACTED"},
+		{"validity=5y", "vars: {validity: 90d}", "", "without the variable validity", ""},
+		{"ticket change=1", "", "ticket change=REDACTED", "without ticket (your steps ticket) and the variable change", "change=REDACTED"},
+		{"frozen stage=prod", "overlays: [frozen]", "frozen stage=REDACTED", "without frozen (your steps freeze) and the variable stage", "stage=REDACTED"},
 	} {
 		s := newSite(t)
 		s.conclude(s.adviser("renew "+c.old), Ending{Report: changed()})

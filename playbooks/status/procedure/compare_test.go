@@ -15,9 +15,9 @@ func TestWhichCommandComesFirst(t *testing.T) {
 	dir := newSite(t)
 	for _, c := range []struct{ old, typed, first, label, outdated string }{
 		{"window force=true", "window", "window", "", ""},
-		{"window validity=90d", "", "window validity=90d", "without window (your steps window) and validity", "validity=90d"},
-		{"smoke url=x", "", "smoke url=x", "without smoke (your steps smoke) and url", ""},
-		{"window change=1", "", "window change=REDACTED", "without window (your steps window) and change", "change=REDACTED"},
+		{"window validity=90d", "", "window validity=90d", "without window (your steps window) and the variable validity", "validity=90d"},
+		{"smoke url=x", "", "smoke url=x", "without smoke (your steps smoke) and the variable url", ""},
+		{"window change=1", "", "window change=REDACTED", "without window (your steps window) and the variable change", "change=REDACTED"},
 		{"window change=1", "window change=2", "window change=2", "", ""},
 		{"window", "staging", "window", "without window (your steps window), but with staging (your steps window)", "staging"},
 		{"window incident", "", "window incident", "without window (your steps window) and incident (turns off gate)", "incident"},
@@ -26,7 +26,7 @@ func TestWhichCommandComesFirst(t *testing.T) {
 		{"long", "smoke", "smoke", "without long (sets validity), but with smoke (your steps smoke)", ""},
 		{"incident", "", "", "without incident (turns off gate)", ""},
 		{"now", "", "", "without now (sets force)", ""},
-		{"renew_before=400d", "", "", "without renew_before", ""},
+		{"renew_before=400d", "", "", "without the variable renew_before", ""},
 		{"validity=5y", "validity=90d", "validity=90d", "without validity=5y, but with validity=90d", ""},
 		{"broken", "", "broken", "without broken (the two commands cannot be compared)", "broken"},
 	} {

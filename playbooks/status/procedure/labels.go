@@ -51,7 +51,7 @@ func (c Comparison) WithOldSteps() string {
 	return Overruling(text, c.Overruled)
 }
 
-// TodaysLabel names every difference from the old command, as in "without site.yaml (your steps window) and validity".
+// TodaysLabel names every difference from the old command, as in "without site.yaml (your steps window)".
 func (c Comparison) TodaysLabel() string {
 	lacked, added := c.describe(c.Old, c.Today, c.ofOld), c.describe(c.Today, c.Old, c.ofToday)
 	label := display.Message("without %s", joined(lacked))
@@ -79,7 +79,7 @@ func (c Comparison) describe(own, other Settings, differences []difference) (tex
 		case slices.Contains(own.Set, part) && assignmentOf(NameIn(part), other.Set) != "":
 			texts = append(texts, advice.Redacted([]string{part})...)
 		case slices.Contains(own.Set, part):
-			texts = append(texts, NameIn(part))
+			texts = append(texts, display.Message("the variable %s", NameIn(part)))
 		default:
 			texts = append(texts, withDetails(c.shortName(part), caused))
 		}

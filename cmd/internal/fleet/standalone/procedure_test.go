@@ -108,11 +108,11 @@ func TestClustersWithTheSameOldCommandShareARollout(t *testing.T) {
 		}
 		return list
 	}
-	const withHook = "smoke.yaml validity=90d without smoke.yaml (your steps smoke) and validity"
+	const withHook = "smoke.yaml validity=90d without smoke.yaml (your steps smoke) and the variable validity"
 	assert.Equal(t, []string{"east west"}, rollouts())
 
 	f.renewedWith(west, procedure.Settings{Set: []string{"validity=90d"}})
-	assert.Equal(t, []string{"west validity=90d without validity", "east"}, rollouts(), "a new cluster does not get variables alone")
+	assert.Equal(t, []string{"west validity=90d without the variable validity", "east"}, rollouts(), "a new cluster does not get variables alone")
 
 	f.renewedWith(west, procedure.Settings{Overlays: []string{smoke}, Set: []string{"validity=90d"}})
 	assert.Equal(t, []string{"west " + withHook, "east smoke.yaml"}, rollouts(), "it gets the hooks without the validity")
