@@ -134,6 +134,7 @@ func (w *world) take(t *testing.T, step advice.Step, r *rand.Rand) {
 	case step.Kind == advice.KindPerson:
 		mayLeaveOut := strings.Contains(a.Text, "--limit")
 		require.Equal(t, 2*w.count(func(m *machine) bool { return !m.off }) > len(w.masters), mayLeaveOut)
+		require.NotContains(t, a.Text, "etcd", "the masters may have an external etcd")
 		leaveOut := mayLeaveOut && r.IntN(2) == 0
 		for _, m := range w.masters {
 			m.excluded = m.off && leaveOut

@@ -331,10 +331,10 @@ func (p *planner) addAbsentMasters() {
 	case len(unreachable) > 0 && p.canGoOnWithoutUnreachable():
 		p.add(forPerson(reachMasters, advice.Reach(unreachable...)))
 	case len(unreachable) > 0:
-		p.add(forPerson(reachMasters, advice.Manual(display.Message("cannot reach %s, and etcd needs more than half of the masters: start them, "+
+		p.add(forPerson(reachMasters, advice.Manual(display.Message("cannot reach %s, and a run needs more than half of the masters: start them, "+
 			"or see with 'certbook ping' why they cannot be reached", display.Names(unreachable, 0)))))
 	case len(p.empty()) > 0 && p.needsRecovery() && !p.canGoOnWithoutUnreachable():
-		p.add(forPerson(reachMasters, advice.Manual(display.Message("Kubernetes has no files on %s, and etcd needs more than half of the masters: "+
+		p.add(forPerson(reachMasters, advice.Manual(display.Message("Kubernetes has no files on %s, and a run needs more than half of the masters: "+
 			"restore them from a backup, or take a host that is no master out of the inventory", display.Names(p.empty(), 0)))))
 	}
 }
