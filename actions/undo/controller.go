@@ -16,7 +16,9 @@ func (a *UndoRun) selection(p engine.Probe) record.Selection {
 func (a *UndoRun) checkController(ctx context.Context, p engine.Probe, res *engine.Result) error {
 	files, conflicts, err := a.Controller.Pending(ctx, a.selection(p))
 	for _, file := range files {
-		res.Changes = append(res.Changes, a.undoing(file.Path+" on the controller", file.IsNew))
+		change := a.undoing(file.Path+" on the controller", file.IsNew)
+		change.Object = "fetched file" // A summary lists these apart from the files of the host.
+		res.Changes = append(res.Changes, change)
 	}
 	res.Done = append(res.Done, a.fetched...)
 	res.Findings = append(res.Findings, conflicts...)

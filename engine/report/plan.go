@@ -220,6 +220,9 @@ func (p *planned) conditionalRow(s *engine.StepReport) *row {
 // oldBackup is what a directory is called that a run removes, whether it has a backup or replaced files.
 const oldBackup = "old backup"
 
+// fetchedFile is what a change calls a file on the controller. Its subject says where it is.
+const fetchedFile = "fetched file"
+
 // removalOf returns a row for the directories of old runs that would be removed after a step, if there are any.
 func removalOf(s *engine.StepReport) []*row {
 	if len(s.Removed) == 0 {

@@ -111,7 +111,7 @@ func (p *planned) deed(d *deed) []string {
 	}
 	var texts, everywhere []string
 	for _, subject := range d.subjects {
-		if slices.Equal(d.hosts[subject], p.hosts) {
+		if d.object == fetchedFile || slices.Equal(d.hosts[subject], p.hosts) {
 			everywhere = append(everywhere, unbroken(subject))
 		} else {
 			texts = append(texts, p.Say("%s %s on %s", verb, unbroken(subject), p.Names(d.hosts[subject], mostHosts)))

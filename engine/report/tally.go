@@ -28,6 +28,7 @@ type subject struct {
 	why   string
 
 	wentDownEarlier bool // On some host, nobody knows how long it was down.
+	isElsewhere     bool // It is not on those hosts, and its name says where it is.
 }
 
 // tallies sums up what is changed and verified at the end of a run, in the order of its steps,
@@ -36,7 +37,7 @@ func tallies(rep *engine.Report, s Style) []*tally {
 	var list []*tally
 	backups := &tally{label: s.Say("backup")}
 	removed := &tally{label: s.past("remove"), object: oldBackup}
-	count := func(host string, c engine.Change, like tally) {
+	count := func(host string, c engine.Change, like tally) *subject {
 		i := slices.IndexFunc(list, func(t *tally) bool { return t.label == like.label && t.changed == like.changed && t.kind == like.kind })
 		if i < 0 {
 			i = len(list)
@@ -45,7 +46,7 @@ func tallies(rep *engine.Report, s Style) []*tally {
 		if list[i].object != like.object {
 			list[i].object = ""
 		}
-		list[i].add(host, c)
+		return list[i].add(host, c)
 	}
 	for _, host := range rep.Order {
 		for _, step := range rep.Steps[host] {
@@ -77,7 +78,8 @@ func tallies(rep *engine.Report, s Style) []*tally {
 				if changed {
 					label = s.past(verbOf(step, c))
 				}
-				count(host, c, tally{label: label, changed: changed, object: step.Object, kind: c.Object})
+				counted := count(host, c, tally{label: label, changed: changed, object: step.Object, kind: c.Object})
+				counted.isElsewhere = step.On != "" || c.Object == fetchedFile
 				if changed && c.Restarts != "" {
 					count(host, engine.Change{Subject: c.Restarts}, tally{label: s.past("restart"), changed: true, object: "component"})
 				}
@@ -95,7 +97,7 @@ func verbOf(step *engine.StepReport, c engine.Change) string {
 	return step.Verb
 }
 
-func (t *tally) add(host string, c engine.Change) {
+func (t *tally) add(host string, c engine.Change) *subject {
 	i := slices.IndexFunc(t.subjects, func(s *subject) bool { return s.name == c.Subject })
 	if i < 0 {
 		i = len(t.subjects)
@@ -113,6 +115,7 @@ func (t *tally) add(host string, c engine.Change) {
 	if s.wentDownEarlier {
 		s.down = 0
 	}
+	return s
 }
 
 // mostLines is how many lines a summary has for the same verb.
@@ -160,7 +163,11 @@ func (t *tally) text(group []*subject, all int, s Style) string {
 	if isRestart := t.label == s.past("restart"); len(names) > most && !isRestart {
 		text = s.Count(len(names)*len(hosts), cmp.Or(t.kind, t.object, "change"))
 	}
-	if len(hosts) < all {
+	switch {
+	case len(hosts) == all:
+	case group[0].isElsewhere:
+		text = s.Say("%s, for %s", text, s.Names(hosts, mostNames))
+	default:
 		text = s.Say("%s on %s", text, s.Names(hosts, mostNames))
 	}
 	text = s.withValidity(text, ends)

@@ -33,7 +33,7 @@ insert:
 	renewal := s.Ends(0, "run", "--yes", "--set", "kubeconfig_users=[ops]")
 	require.Contains(t, renewal, "the step old does not fit these playbooks")
 	require.NotRegexp(t, `(/srv/\w+|/config), .* on the controller`, renewal, "the files of hosts have a line of their own")
-	require.Regexp(t, `got-m1 on the controller on m1\n`, renewal)
+	require.Regexp(t, `got-m1 on the controller, for m1\n`, renewal)
 	require.Equal(t, nodetest.Text(t, s.Dir+"/m2/etc/kubernetes/admin.conf"), nodetest.Text(t, s.Dir+"/m2/home/ops/.kube/config"))
 	backup := nodetest.Text(t, s.Dir+"/m2/srv/new")
 	require.Equal(t, nodetest.Text(t, s.Dir+"/m2/srv/old"), backup)
