@@ -214,6 +214,11 @@ func (s Spec) rollback(a Action) Rollback {
 // Registry maps the names of actions to their descriptions.
 type Registry map[string]Spec
 
+// SkipsWithoutBackup reports whether a step at a hook point is skipped where no backup was made.
+func (r Registry) SkipsWithoutBackup(step schema.Step) bool {
+	return hooks.NeedsBackup(step, r.actionAtPlace(step.Action.Value))
+}
+
 // actionAtPlace describes an action to package hooks.
 func (r Registry) actionAtPlace(name string) hooks.Action {
 	spec := r[name]

@@ -69,7 +69,7 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, []string, error) {
 		for _, note := range plan.NotApplied {
 			warnings = slices.DeleteFunc(warnings, func(text string) bool { return text == note.Line() })
 		}
-		for _, note := range docs.BackupNotes() {
+		for _, note := range docs.BackupNotes(registry) {
 			j.cluster.noticeOnce(display.Line(note.Line()))
 		}
 	}

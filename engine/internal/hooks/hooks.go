@@ -234,7 +234,7 @@ func (e *expander) stepsUntilFormerCopy(play int, place schema.Place) (ids []str
 // adaptToPlace returns a step of an overlay as it runs at a place.
 func (e *expander) adaptToPlace(step schema.Step, place string) schema.Step {
 	condition := WhenActive
-	if e.needsBackup(step) {
+	if NeedsBackup(step, e.actionOf(step.Action.Value)) {
 		condition += " && " + language.Change + `.backup != ""`
 	}
 	readsBackup := reads.Of(step, reads.When|reads.With|reads.Each).Has(language.Change, "backup")
@@ -256,13 +256,13 @@ func (e *expander) adaptToPlace(step schema.Step, place string) schema.Step {
 	return step
 }
 
-// needsBackup reports whether a step would work on an empty path where no backup was made, as at some places of
+// NeedsBackup reports whether a step would work on an empty path where no backup was made, as at some places of
 // restore-ca. Its failure would roll a repair back, so it is skipped there. A step that only judges or asks is never
 // skipped, and neither is one that tests for the backup itself.
-func (e *expander) needsBackup(step schema.Step) bool {
+func NeedsBackup(step schema.Step, action Action) bool {
 	worksOnBackup := reads.Of(step, reads.With|reads.Each).Has(language.Change, "backup")
 	testsForBackup := reads.Of(step, reads.When|reads.With|reads.Each).Compares(language.Change, "backup")
-	return worksOnBackup && !testsForBackup && e.actionOf(step.Action.Value).Acts
+	return worksOnBackup && !testsForBackup && action.Acts
 }
 
 // isEmergency reports whether the playbook says at before_run that each of its runs is an emergency, as recover does.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/engine/language"
+	"certbook/engine"
 	"certbook/engine/language/reads"
 	"certbook/playbooks"
 	"certbook/schema"
@@ -280,12 +280,12 @@ func withDisabled(overlay schema.Overlay, steps []schema.Step) *schema.Overlay {
 	return &overlay
 }
 
-// BackupNotes returns a note for each step at a place that has change.backup in its arguments.
-func (l *Loaded) BackupNotes() (notes []*schema.Diagnostic) {
+// BackupNotes returns a note for each step at a place that is skipped where no backup is made.
+func (l *Loaded) BackupNotes(registry engine.Registry) (notes []*schema.Diagnostic) {
 	for _, step := range l.stepsAtPlaces() {
-		if reads.Of(step, reads.With|reads.Each).Has(language.Change, "backup") {
+		if registry.SkipsWithoutBackup(step) {
 			notes = append(notes, &schema.Diagnostic{Pos: step.ID.Pos, Message: display.Message(
-				"the step %s is skipped where no backup is made, as in a repair that only restores ca.crt, unless it compares change.backup itself, or only judges, prints or asks",
+				"the step %s uses change.backup, so it is skipped in runs that make no backup, such as a repair that only restores ca.crt",
 				step.ID.Value)})
 		}
 	}
