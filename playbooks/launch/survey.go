@@ -35,8 +35,10 @@ func (j *Job) survey(ctx context.Context, rep *engine.Report, origin engine.Orig
 		j.addReadableEtcdHosts(ctx, rep, m, ctl)
 	}
 	j.cluster.seen.Store(rep)
-	if !m.dryRun {
+	if !m.dryRun || m.isPlan {
 		j.adviser().WarnOfWorkers(rep, j.Workers())
+	}
+	if !m.dryRun {
 		nextstep.ReportMissedCleanups(rep, m.missed)
 	}
 

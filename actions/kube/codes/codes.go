@@ -92,5 +92,5 @@ const (
 	CertificateAbandoned  = "certificate-abandoned"  // A certificate expired more than 30 days ago, no component reads it, and other_certificates does not list it.
 	KubeconfigUnrelated   = "kubeconfig-unrelated"   // A renewal did not update root's kubeconfig, because it is not a copy of admin.conf. It may use OIDC, for example.
 	KubeconfigNotUpdated  = "kubeconfig-not-updated" // A renewal could not write an administrator's copy of admin.conf. Once that copy is due, it is a problem too.
-	WorkersNotChecked     = "workers-not-checked"    // A run replaced an expiring kubelet.crt on the control plane, and did not check the workers, where it is often just as old.
+	WorkersNotChecked     = "workers-not-checked"    // A run or its plan replaces an expiring kubelet.crt on the control plane, and does not check the workers, where it is often just as old.
 )

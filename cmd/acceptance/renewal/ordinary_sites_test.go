@@ -56,6 +56,11 @@ func TestAdviceOnHardeningChangesNoExitCode(t *testing.T) {
 func TestFirstAnniversaryNamesTheWorkers(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewSandbox(t, 10*nodetest.Day, func(string) {})
+	plan := s.Ends(0, "plan", "--masters", "m1,m2", "--workers", "m3")
+	require.Regexp(t, `does not renew: m3\n +certbook run kubelets -i \S+ --masters m1,m2 --workers m3`, plan)
+	require.NotContains(t, s.Ends(0, "plan"), "workers")
+	require.NotContains(t, s.Ends(0, "plan", "--masters", "m1,m2", "--workers", "m3", "--set", "include_workers=true"), "does not renew")
+
 	said := s.Ends(0, "run", "--yes", "--masters", "m1,m2", "--workers", "m3")
 	require.Contains(t, said, "the workers may be due now")
 	require.Regexp(t, `did not check: m3\n +certbook run kubelets -i \S+ --masters m1,m2 --workers m3`, said)

@@ -19,12 +19,12 @@ import (
 
 const kubeletServer = "kubelet-server"
 
-// WarnOfWorkers adds a warning to a run that has replaced a due kubelet.crt on a master, unless all workers were checked
-// by this run or are known to have time left. workers are those of the inventory.
+// WarnOfWorkers adds a warning to a run or a plan that replaces a due kubelet.crt on a master, unless all workers were
+// checked by it or are known to have time left. workers are those of the inventory.
 func (a Adviser) WarnOfWorkers(rep *engine.Report, workers []string) {
 	hosts := overview.New(rep, rep.Run.Started).Hosts
 	i := slices.IndexFunc(hosts, func(h overview.HostCheck) bool {
-		return h.Expiry != nil && !slices.Contains(workers, h.Host) && hasReplacedDueKubelet(rep.Steps[h.Host])
+		return h.Expiry != nil && !slices.Contains(workers, h.Host) && replacesDueKubelet(rep.Steps[h.Host])
 	})
 	if i < 0 || rep.Outcome != engine.OutcomeOK {
 		return
@@ -36,8 +36,13 @@ func (a Adviser) WarnOfWorkers(rep *engine.Report, workers []string) {
 
 	warning := engine.Finding{Code: "workers-not-checked", Warning: true, OnlyDue: true}
 	switch {
+	case len(unknown) > 0 && rep.Run.Plan:
+		warning.What = display.Message("kubelet.crt is due here, and probably on the workers too, which this run does not renew: %s", display.Names(unknown, 8))
 	case len(unknown) > 0:
 		warning.What = display.Message("kubelet.crt was due here, and probably is on the workers too, which this run did not check: %s", display.Names(unknown, 8))
+	case clusterHasMoreWorkers && rep.Run.Plan:
+		warning.What = display.Message("kubelet.crt is due here, and probably on the workers too, which this run does not renew; " +
+			"name them in an inventory file, or as in -i m1,w1 --masters m1 --workers w1")
 	case clusterHasMoreWorkers:
 		warning.What = display.Message("kubelet.crt was due here, and probably is on workers that this run was not given; " +
 			"name them in an inventory file, or as in -i m1,w1 --masters m1 --workers w1")
@@ -48,9 +53,9 @@ func (a Adviser) WarnOfWorkers(rep *engine.Report, workers []string) {
 	rep.Hosts[master.Host].Findings = append(slices.Clip(master.Findings), warning.With(renewal))
 }
 
-// hasReplacedDueKubelet reports whether a kubelet has regenerated its serving certificate because of that one's age.
+// replacesDueKubelet reports whether a kubelet regenerates its serving certificate because of that one's age.
 // A kubelet with serverTLSBootstrap or tlsCertFile never does.
-func hasReplacedDueKubelet(steps []*engine.StepReport) bool {
+func replacesDueKubelet(steps []*engine.StepReport) bool {
 	isOld := func(c certs.Certificate) bool {
 		return c.Name == kubeletServer && (c.Due || c.State == string(kube.Expired))
 	}
@@ -58,7 +63,8 @@ func hasReplacedDueKubelet(steps []*engine.StepReport) bool {
 	for _, step := range steps {
 		expiry, _ := step.Outputs.(certs.Expiry) // The other steps have no certificates.
 		wasOld = wasOld || slices.ContainsFunc(expiry.Certificates, isOld)
-		if wasOld && step.Role == engine.RoleRenewsKubelet && step.Status == engine.StatusChanged {
+		changes := step.Status == engine.StatusChanged || step.Status == engine.StatusPlanned
+		if wasOld && step.Role == engine.RoleRenewsKubelet && changes {
 			return true
 		}
 	}
