@@ -74,6 +74,11 @@ func (c Cost) changes() string {
 	return display.Message("It may change %s, and may restart %s.", hosts, restarts)
 }
 
+// SkippedWithoutAPI is the summary of the warnings of all steps that go on while the API is down.
+func SkippedWithoutAPI() string {
+	return display.Message("the API server does not answer (--verbose shows why); what needs it is skipped, such as cluster checks and the cluster's lock")
+}
+
 func (c Cost) availability() string {
 	switch c.API {
 	case OutageOngoing:

@@ -158,9 +158,10 @@ func isDown(err error) bool {
 	return err != nil && silence().MatchString(err.Error()) && !strings.Contains(err.Error(), "Error from server")
 }
 
-// silence matches what kubectl prints for a connection that is refused, lost or never answered.
+// silence matches what kubectl prints for a connection that is refused, lost or never answered, or that fails
+// because the certificate of the API server has expired.
 var silence = lazy.Regexp(`connection refused|connection to the server \S+ was refused|` +
-	`Unable to connect to the server: .*(?i:timeout|deadline exceeded|no route to host|unreachable|connection reset|EOF)`)
+	`Unable to connect to the server: .*(?i:timeout|deadline exceeded|no route to host|unreachable|connection reset|EOF|x509: certificate has expired)`)
 
 // LacksRawReplace reports whether [Client.Replace] has failed because the host's kubectl is older than 1.16.
 func LacksRawReplace(err error) bool { return LacksFlag(err, "--raw") }

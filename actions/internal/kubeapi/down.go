@@ -1,6 +1,9 @@
 package kubeapi
 
-import "certbook/schema/display"
+import (
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
 
 // Warning returns the warning of a step that goes on although a request has failed with err. If the API server is down,
 // all such warnings get the same summary, so that a person reads only one.
@@ -8,6 +11,5 @@ func Warning(text string, err error) string {
 	if !isDown(err) {
 		return text
 	}
-	return display.WithSummary(text,
-		display.Message("the API server does not answer (--verbose shows why); what needs it is skipped, such as cluster checks and the cluster's lock"))
+	return display.WithSummary(text, advice.SkippedWithoutAPI())
 }

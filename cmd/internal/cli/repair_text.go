@@ -101,7 +101,7 @@ func (p *repairPrinter) afterStep(ctx context.Context, step advice.Step, rep res
 		return nil
 	}
 	shown := withoutFindings(rep.Report)
-	shown.Steps = withoutWarningsAboutNewFiles(shown.Steps)
+	shown.Steps = withoutKnownWarnings(shown.Steps, step.Cost.API == advice.OutageOngoing && !p.verbose)
 	report.Result(p.prompts.std.out, shown, p.style())
 	p.next = rep.Next
 	return p.copyCheckpoint(ctx, rep)
@@ -125,9 +125,9 @@ func withoutFindings(rep *engine.Report) *engine.Report {
 	return &shown
 }
 
-// withoutWarningsAboutNewFiles returns a copy of the steps of a run that lacks the warnings which the repair has printed
-// before it wrote those files.
-func withoutWarningsAboutNewFiles(all map[string][]*engine.StepReport) map[string][]*engine.StepReport {
+// withoutKnownWarnings returns a copy of the steps of a run that lacks what the repair has said before that run: the
+// warnings about the new files, and with knowsOfOutage, that the API is down.
+func withoutKnownWarnings(all map[string][]*engine.StepReport, knowsOfOutage bool) map[string][]*engine.StepReport {
 	shown := map[string][]*engine.StepReport{}
 	for host, steps := range all {
 		for _, step := range steps {
@@ -136,7 +136,9 @@ func withoutWarningsAboutNewFiles(all map[string][]*engine.StepReport) map[strin
 			for _, change := range step.Changes {
 				unwanted = slices.Concat(unwanted, change.Warnings)
 			}
-			without.Warnings = slices.DeleteFunc(slices.Clone(step.Warnings), func(text string) bool { return slices.Contains(unwanted, text) })
+			without.Warnings = slices.DeleteFunc(slices.Clone(step.Warnings), func(text string) bool {
+				return slices.Contains(unwanted, text) || knowsOfOutage && display.Summarize(text) == advice.SkippedWithoutAPI()
+			})
 			shown[host] = append(shown[host], &without)
 		}
 	}
