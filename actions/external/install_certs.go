@@ -154,7 +154,8 @@ func (a *installCerts) onlySigned(ctx context.Context, p engine.Probe, targets [
 			ready = append(ready, t)
 			continue
 		}
-		cure := display.Message("sign %s, save the certificate as %s, and run again", exchange.File(t.Name, ".csr"), exchange.File(t.Name, ".crt"))
+		cure := display.Message("sign %s with the CA %s, save the certificate as %s, and run again",
+			exchange.File(t.Name, ".csr"), t.CA, exchange.File(t.Name, ".crt"))
 		if t.Name == catalog.APIToEtcd {
 			cure = display.Message("%s; for an external etcd, the playbook external-etcd does this; "+
 				"for that of Kubespray or KubeKey, use the playbook systemd-etcd", cure)

@@ -26,4 +26,11 @@ steps:
         let stopped = .steps?.this_master?.stopped ?? []; any(.steps?.requests?.unsigned ?? [], # in stopped));
         sum(values(hosts), len(.steps?.requests?.unsigned ?? [])) == 0 || last_days && not is_down}
       attention: true
-      message: some certificates need an external CA; sign each NAME.csr in ${vars.exchange}/HOST, save the certificate next to it as NAME.crt, and run again; for an external etcd, the playbook external-etcd does this; for that of Kubespray or KubeKey, use the playbook systemd-etcd
+      message: >-
+        some certificates need an external CA; sign each NAME.csr in ${vars.exchange}/HOST
+        (${let waiting = flatten(map(values(hosts), let unsigned = .steps?.requests?.unsigned ?? [];
+        filter(.steps?.expiry?.certificates ?? [], .name in unsigned)));
+        join(map(sort(uniq(map(waiting, .ca))), let ca = #;
+        ca + " signs " + join(sort(uniq(map(filter(waiting, .ca == ca), .name))), ", ")), "; ")}),
+        save the certificate next to it as NAME.crt, and run again;
+        for an external etcd, the playbook external-etcd does this; for that of Kubespray or KubeKey, use the playbook systemd-etcd

@@ -100,6 +100,7 @@ func TestExternalCA(t *testing.T) {
 			code, _, stderr := m.Run(t, "run", "renew")
 			require.Equal(t, 3, code)
 			require.Contains(t, stderr, "some certificates need an external CA; sign each NAME.csr in "+m.requests)
+			require.Regexp(t, `\(ca signs admin.conf, .*; etcd-ca signs apiserver-etcd-client, .*; front-proxy-ca signs front-proxy-client\)`, stderr)
 			require.Equal(t, before, clitest.Snapshot(t, m.Tree), "nothing is changed before all are signed")
 			waiting := m.keysWaiting(t)
 			code, _, _ = m.Run(t, "run", "renew")

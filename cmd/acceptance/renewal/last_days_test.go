@@ -55,7 +55,9 @@ func TestUnsignedRequestHoldsBackARenewalBeforeTheLastDays(t *testing.T) {
 	t.Parallel()
 	s := newUnsigned(t, 11)
 	before := s.KubernetesFiles()
-	require.Contains(t, s.run(3), "some certificates need an external CA")
+	said := s.run(3)
+	require.Contains(t, said, "some certificates need an external CA")
+	require.Contains(t, said, "/HOST (front-proxy-ca signs front-proxy-client), save")
 	require.Equal(t, before, s.KubernetesFiles())
 }
 
@@ -63,7 +65,7 @@ func TestUnsignedRequestHoldsNothingBackInTheLastDays(t *testing.T) {
 	t.Parallel()
 	s := newUnsigned(t, 9)
 	s.endIn("-1", "front-proxy-client", "front-proxy-ca", "outside.key") // The API server works without it.
-	require.Contains(t, s.run(4, "--unattended"), filepath.Join(s.Dir, "requests/m3/front-proxy-client.csr"))
+	require.Contains(t, s.run(4, "--unattended"), filepath.Join(s.Dir, "requests/m3/front-proxy-client.csr")+" with the CA front-proxy-ca")
 	require.True(t, s.lasts("ca", "apiserver"))
 	require.Contains(t, s.run(3), "some certificates need an external CA")
 
