@@ -123,6 +123,9 @@ type Description struct {
 	// Subject is what a plan shows if it cannot know whether the step will run. See also the tag subject of arguments.
 	Subject string
 
+	// Outage is the service that such a step would stop, and for how long.
+	Outage Cost
+
 	// Undo is the command or request of Revert, for the plan of a rollback.
 	Undo string
 

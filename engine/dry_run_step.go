@@ -142,7 +142,8 @@ func (s *stepRun) describeByArguments(report *StepReport) {
 		report.Subject = commandLineOf(s.step.args["argv"])
 		return
 	}
-	report.Subject = descriptionOf(action).Subject
+	description := descriptionOf(action)
+	report.Subject, report.Outage = description.Subject, description.Outage
 	arguments := reflect.Indirect(reflect.ValueOf(argumentsOf(action)))
 	if arguments.Kind() != reflect.Struct {
 		return

@@ -90,12 +90,14 @@ type StepReport struct {
 	Unmet        bool   // it was skipped because a condition that the user has written is false; logs do not have this
 	Finally      bool   // it is in finally of its play
 	FromOverlay  bool   // an overlay of the user has inserted it, see Runner.FromOverlay
+	IsBuiltIn    bool   // Certbook's own playbooks have it, so its ID tells the user nothing; logs do not have this
 	Tolerated    bool   // it failed with on_error: warn, and the run continued
 	Postponed    string // why this step has ended the play on the host, to be done by a later run
 	Gate         bool   // it is a gate, or only looks something up for one
 	Withheld     string // the program that the plan did not run, because a document names it
 	DependsOn    string // if it is pending: the step whose result decides what it does, if that is known
 	Subject      string // if it is pending: the file or service that its arguments name, or ""
+	Outage       Cost   // if it is pending: the service that it would stop, and for how long
 	Changes      []Change
 	Done         []Change
 	SavesIn      string   // where on the host it keeps backups or replaced files, or ""; logs do not have this

@@ -179,6 +179,7 @@ plays:
       # The other members must be able to run without this one; see renew. While
       # some have expired, a plan cannot know that, and an idle member need not.
       - id: etcd_gate
+        name: the cluster's health
         action: health-gate
         when: >-
           steps.expiry.api_expired == 0 && vars.restart != "none" &&
@@ -228,6 +229,7 @@ plays:
         with: {components: [etcd], within: 3m}
 
       - id: etcd_verified
+        name: that the new certificates are in use
         action: verify-certs
         with: {components: [etcd]}
         retry: {attempts: 15, delay: 2s}
@@ -328,6 +330,7 @@ plays:
       # as well. It gets its client certificate for etcd, and 'certbook run renew'
       # does the rest.
       - id: left
+        name: the expiry dates
         action: check-expiry
         with: {before: "${vars.renew_before}", final: true}
 

@@ -171,7 +171,13 @@ func (a *RestartContainer) Awaits() []string {
 // Describe tells the engine whether a resumed run can see that the restart has happened.
 // Without force, the age of a container shows that.
 func (a *RestartContainer) Describe() engine.Description {
-	return engine.Description{RestartsEachTime: a.Force}
+	description := engine.Description{RestartsEachTime: a.Force, Subject: strings.Join(a.MayRestart(), ", ")}
+	for _, component := range a.MayRestart() {
+		if cost := node.RestartCost(component); cost.Stops != "" {
+			description.Outage = engine.Cost{Stops: cost.Stops, Takes: description.Outage.Takes + cost.Takes}
+		}
+	}
+	return description
 }
 
 // MayRestart implements engine.Restarter.

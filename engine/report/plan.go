@@ -207,7 +207,11 @@ func isHookPoint(name string) bool { return slices.Contains(schema.PlaceNames(),
 func (p *planned) conditionalRow(s *engine.StepReport) *row {
 	r := &row{step: s, verb: cmp.Or(s.Verb, "run"), isConditional: true}
 	subject := p.Say("step %s", s.ID)
-	if r.verb != "run" && s.Object != "" {
+	switch {
+	case r.verb == "run" || s.Object == "":
+	case s.IsBuiltIn:
+		subject = p.objects(s)
+	default:
 		subject = p.objects(s) + " (" + subject + ")"
 	}
 	r.subjects = []string{cmp.Or(s.Subject, subject)}

@@ -89,9 +89,15 @@ func (p *planned) costs() []string {
 			texts = append(texts, p.Say("The %s on %s is down for about %s.", service, p.Names(hosts, mostHosts), p.about(longest)))
 		}
 	}
+	mayBeDown := gaps.outage.Stops != "" && len(down) == 0 && len(failed) == 0
+	if mayBeDown {
+		texts = append(texts, p.Say("If a restart is needed, the %s on that host is down for about %s.", gaps.outage.Stops, p.about(gaps.outage.Takes)))
+	}
 	switch {
 	case gaps.isTimeUnknown && len(gaps.untimed) > 0: // A fleet shows only these sentences, so they must name the hooks.
 		return append(texts, p.Say("This includes %s.", p.steps(gaps.untimed)))
+	case mayBeDown:
+		return append(texts, p.Say("This takes about %s, plus the time for what only the run can decide.", p.about(p.takes())))
 	case gaps.isTimeUnknown:
 		return texts
 	case len(gaps.untimed) > 0:
@@ -114,6 +120,8 @@ type gaps struct {
 
 	// There is no estimate if the changes of the playbook itself are not known well enough.
 	isTimeUnknown, isDowntimeUnknown bool
+
+	outage engine.Cost // This is the longest one that a pending step of the playbook itself may cause.
 }
 
 func (p *planned) gaps() (g gaps) {
@@ -149,6 +157,9 @@ func (g *gaps) add(s *engine.StepReport) {
 	case changesHost(s):
 		g.isTimeUnknown = g.isTimeUnknown || lacksTime
 		g.isDowntimeUnknown = g.isDowntimeUnknown || lacksCost
+		if s.Outage.Takes > g.outage.Takes {
+			g.outage = s.Outage
+		}
 	}
 }
 

@@ -33,6 +33,11 @@ func TestRenewalByHandLeavesTheClientOfEtcdToItsPlaybook(t *testing.T) {
 	s.rollBack(renewal)
 	require.Contains(t, s.status(3), "certbook run external-etcd")
 
+	plan := s.ends(0, "plan", "external-etcd")
+	require.Contains(t, plan, "If a restart is needed, the API on that host is down for about 10 seconds. This takes about ")
+	require.Regexp(t, `restart +kube-apiserver, if needed`, plan)
+	require.NotRegexp(t, `\bstep \w`, plan)
+
 	renewal = s.ends(0, "run", "external-etcd", "--yes")
 	require.NotContains(t, renewal, "is left to")
 	s.status(0)

@@ -164,6 +164,6 @@ func TestPlanInstallsWhatAnOverlaySignsInTheRun(t *testing.T) {
 	nodetest.Put(t, overlay, `{version: 1, name: site, steps: [{id: signed, off: the run signs them}],
   insert: [{after: requests, steps: [{id: sign, action: run-command, on: controller, with: {argv: ["true"], harmless: true}}]}]}`, 0o644)
 	plan := s.Ends(0, "plan", "-f", overlay, "--set", "exchange="+s.Dir+"/requests")
-	require.Contains(t, plan, "(step install)")
+	require.Regexp(t, `\n  install +certificates, if needed\n`, plan)
 	require.NotContains(t, plan, "must be signed elsewhere")
 }
