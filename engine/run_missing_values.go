@@ -16,8 +16,9 @@ import (
 )
 
 // What has no value cannot be read without a default. A condition fails if it reads a field that an answer lacks, and a
-// command or a change never gets the empty text of a skipped step. Package language finds such reads, and this file
-// decides where they count. compile_cleanups.go refuses a cleanup that could get such a text.
+// command or a change never gets the empty text of a skipped step, or one that a plug-in has omitted. Package language
+// finds such reads, and this file decides where they count. compile_cleanups.go refuses a cleanup that could get the
+// text of a skipped step. Only the run can tell what a plug-in omits.
 
 // holds evaluates a condition of the step.
 func (s *stepRun) holds(condition *language.Expression, env map[string]any) (bool, error) {
@@ -99,7 +100,7 @@ func isText(spec Spec, path []string) bool {
 
 // adviceAbout says what to write in a step that reads an output of one that may be skipped.
 func (s *PlannedStep) adviceAbout(use language.OutputUse) string {
-	if s.isCleanup { // A condition would skip the cleanup, and leave the node drained.
+	if s.isCleanup || use.IsOmitted { // A condition would skip the cleanup, and leave the node drained.
 		return display.Message("give it a default, as in %s", use.WithDefault())
 	}
 	condition := "not " + use.Result + ".skipped"
@@ -115,7 +116,7 @@ func (s *PlannedStep) adviceAbout(use language.OutputUse) string {
 // endOnExpression ends a step whose condition or arguments could not be evaluated. That is a failure, unless a value is
 // missing and the failure would roll back finished work, stop a repair, or leave a host half done.
 func (s *stepRun) endOnExpression(ctx context.Context, err error) {
-	lacksText := errors.As(err, new(*language.SkippedTextError))
+	text, lacksText := errors.AsType[*language.SkippedTextError](err)
 	lacksField := errors.As(err, new(language.MissingFieldError))
 	isGate := s.step.guarding != notAGate
 	switch {
@@ -132,6 +133,9 @@ func (s *stepRun) endOnExpression(ctx context.Context, err error) {
 			finding.Code = missedCleanup
 		}
 		reason := display.Message("it needs an output of a skipped step")
+		if text.IsOmitted {
+			reason = display.Message("it needs an output that a plug-in has not printed")
+		}
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: reason}, Result{Findings: []Finding{finding}})
 		s.h.reports[len(s.h.reports)-1].isLeftOut = true
 	default:

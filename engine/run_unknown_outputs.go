@@ -50,6 +50,9 @@ func (r *stepResult) unknownOutputs(spec Spec) map[string]language.Unknown {
 				ofItem.IsOfItem = true
 				unknown[name] = ofItem
 			}
+			if ofItem.IsOmitted && !strings.Contains(name, ".") {
+				unknown[fmt.Sprintf("%s.%d", name, index)] = language.Unknown{IsOmitted: true, IsOfItem: true}
+			}
 		}
 		if item.outputs != nil || item.status.hasSucceeded() {
 			index++

@@ -15,11 +15,15 @@ import (
 
 // The outputs of a skipped step are empty. An empty text must not become an argument of a command or a change, because
 // releases/${steps.ask.stdout} then names all releases. An expression may still test it, or give it a default.
+// The same holds for an output that a plug-in has omitted.
 
-// SkippedTextError says that an argument would get the empty text of a skipped step.
+// SkippedTextError says that an argument would get the empty text of a skipped step, or one that a plug-in has omitted.
 type SkippedTextError struct{ OutputUse }
 
 func (e *SkippedTextError) Error() string {
+	if e.IsOmitted {
+		return display.Message("%s: %s has no value, because the plug-in has not printed it", e.Pos, e.Text)
+	}
 	return display.Message("%s: %s has no value, because the step %s was skipped", e.Pos, e.Text, e.Step)
 }
 
@@ -31,6 +35,8 @@ type OutputUse struct {
 	Text   string   // This is the output as the user has written it, such as steps.ask.stdout.
 	Result string   // This is the step as the user has written it, such as steps.ask.
 	IsList bool     // The step has each, so the output is a list of texts.
+
+	IsOmitted bool // The step has run, but its plug-in has not printed the output.
 }
 
 // WithDefault returns the output with an example of a default.
@@ -45,8 +51,9 @@ func (u OutputUse) WithDefault() string {
 // *SkippedTextError then. listsTexts tells the outputs of steps with each that have a text for each item.
 func (e *Expression) EvalArgument(env map[string]any, listsTexts func(step, output string) bool) (any, error) {
 	isSkipped := func(r result) bool { return r.values["skipped"] == true }
+	omitted := e.omittedIn(env)
 	withEmptyOutputs, ok := env[Fallback].(func(map[string]any) map[string]any)
-	if !ok || !slices.ContainsFunc(e.resultsIn(env), isSkipped) {
+	if !ok || len(omitted) == 0 && !slices.ContainsFunc(e.resultsIn(env), isSkipped) {
 		return e.Eval(env)
 	}
 	if e.mayReadUnknownOutput(env) {
@@ -56,7 +63,7 @@ func (e *Expression) EvalArgument(env map[string]any, listsTexts func(step, outp
 		env = withResults(env, withoutNotes)
 	}
 	t := skippedTrial{e: e, valueUses: usesIn(e.rewrittenTree()), listsTexts: listsTexts, empty: map[unsafe.Pointer]result{}}
-	t.testedTexts = map[int]*SkippedTextError{}
+	t.testedTexts, t.omitted = map[int]*SkippedTextError{}, map[field]result{}
 	emptyOutputs := map[StepRef]result{}
 	for _, r := range e.resultsIn(withEmptyOutputs(env)) {
 		emptyOutputs[StepRef{r.host, r.step}] = r
@@ -64,6 +71,9 @@ func (e *Expression) EvalArgument(env map[string]any, listsTexts func(step, outp
 	for _, r := range e.resultsIn(env) {
 		if isSkipped(r) {
 			t.empty[identityOf(r.values)] = emptyOutputs[StepRef{r.host, r.step}]
+		}
+		for _, path := range omitted[StepRef{r.host, r.step}] {
+			t.omitted[fieldAt(r.values, path)] = r
 		}
 	}
 	options := append(slices.Clip(e.options), expr.Function(nameFunction, t.useName), expr.Patch(&t))
@@ -80,13 +90,28 @@ func (e *Expression) EvalArgument(env map[string]any, listsTexts func(step, outp
 	return value, nil
 }
 
-// skippedTrial evaluates an argument that reads a skipped step. Unlike Eval, it decides for each read whether the output
-// is missing or empty. So an output gets its default even if the expression needs another one to be empty.
+// omittedIn returns the paths of the outputs that plug-ins have omitted, for the steps that the expression may read.
+func (e *Expression) omittedIn(env map[string]any) map[StepRef][]string {
+	omitted := map[StepRef][]string{}
+	for _, r := range e.resultsIn(env) {
+		for path, unknown := range unknownOutputsOf(r.values) {
+			isListOfItems := unknown.IsOfItem && !strings.Contains(path, ".")
+			if step := (StepRef{r.host, r.step}); unknown.IsOmitted && !isListOfItems {
+				omitted[step] = append(omitted[step], path)
+			}
+		}
+	}
+	return omitted
+}
+
+// skippedTrial evaluates an argument that reads a skipped step or an omitted output. Unlike Eval, it decides for each read
+// whether the output is missing or empty. So an output gets its default even if the expression needs another one to be empty.
 type skippedTrial struct {
 	valueUses
 	e          *Expression
 	listsTexts func(step, output string) bool
 	empty      map[unsafe.Pointer]result // It has the empty outputs for each skipped result, and for each mapping in those.
+	omitted    map[field]result          // It has the result to which each omitted output belongs.
 
 	testedTexts map[int]*SkippedTextError // By offset, these are the errors in case a name of let passes on a tested text.
 
@@ -129,6 +154,9 @@ func (t *skippedTrial) useText(offset int, problem *SkippedTextError) error {
 
 func (t *skippedTrial) beforeRead(r read) (any, error) {
 	delete(t.testedTexts, r.offset) // It is from an earlier iteration of a loop.
+	if of, isOmitted := t.omitted[r.field()]; isOmitted {
+		return t.beforeOmitted(r, of)
+	}
 	empty, isSkipped := t.empty[identityOf(r.from)]
 	if !isSkipped || statusFields[r.name()] != nil && empty.values["skipped"] == true {
 		return r.from, nil
@@ -148,6 +176,19 @@ func (t *skippedTrial) beforeRead(r read) (any, error) {
 		}
 	}
 	return empty.values, nil
+}
+
+// beforeOmitted is beforeRead for an omitted output. Unlike those of a skipped step, it is already there, and empty.
+func (t *skippedTrial) beforeOmitted(r read, of result) (any, error) {
+	if t.defaulted[r.offset] {
+		return map[any]any{}, nil
+	}
+	if _, isText := r.value().(string); !isText {
+		return r.from, nil
+	}
+	problem := t.errorAt(r, of)
+	problem.IsOmitted = true
+	return r.from, t.useText(r.offset, problem)
 }
 
 func (t *skippedTrial) errorAt(r read, of result) *SkippedTextError {

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
+	"strings"
 	"unsafe"
 
 	"github.com/expr-lang/expr"
@@ -37,6 +39,37 @@ func (r read) value() any {
 	}
 	value, _ := builtin.Builtins[builtin.Index["get"]].Func(r.from, r.key)
 	return value
+}
+
+// field identifies a key of one mapping, or an index of one list.
+type field struct {
+	of  unsafe.Pointer
+	key string
+}
+
+// field returns the field that the read selects.
+func (r read) field() field {
+	index, isIndex := r.key.(int)
+	if !isIndex {
+		return field{identityOf(r.from), r.name()}
+	}
+	if list, _ := r.from.([]any); index < 0 {
+		index += len(list)
+	}
+	return field{identityOf(r.from), strconv.Itoa(index)}
+}
+
+// fieldAt returns the field of a value at a path, such as windows.0.open.
+func fieldAt(value any, path string) field {
+	key, rest, goesOn := strings.Cut(path, ".")
+	if !goesOn {
+		return field{identityOf(value), key}
+	}
+	part := read{from: value, key: key}
+	if _, isList := value.([]any); isList {
+		part.key, _ = strconv.Atoi(key)
+	}
+	return fieldAt(part.value(), rest)
 }
 
 // readFunction is the name of a function that no document can call.

@@ -16,7 +16,8 @@ type Unknown struct {
 	Reason      string
 	IsTruncated bool // The output exists, so not even a default may stand in for it.
 
-	// IsOmitted says that a plug-in has not printed the output, which is then empty. Only a condition cannot read it.
+	// IsOmitted says that a plug-in has not printed the output, which is then empty. A condition cannot read it, and
+	// neither can a command or a change if it is a text.
 	// The name may also be the path of a part of an output, such as windows.0.open.
 	IsOmitted bool
 	IsOfItem  bool // Only an item of a step with each has omitted it, so the list of all items remains.
