@@ -122,7 +122,7 @@ func (c homeCopy) describe(file string, now time.Time) string {
 // adviseOnLeftCopies changes the advice about the copies that a renewal should have updated, because another one would not either.
 func (s hostSteps) adviseOnLeftCopies(findings []engine.Finding) {
 	for i, f := range findings {
-		if s.canRenew && isAboutUpdatedCopy(f) {
+		if s.canRenew && !s.isPostponed && isAboutUpdatedCopy(f) {
 			findings[i] = f.With(advice.Manual(display.Message(
 				"the renewal does not update it; make sure that its owner can write to it, or copy admin.conf again")))
 		}

@@ -103,6 +103,7 @@ type hostSteps struct {
 	changed         bool     // A step has changed the host, or would in a plan.
 	plannedSubjects []string // the subjects of the changes that a plan would make
 	plansEtcd       bool     // A plan would renew the etcd of Kubespray or KubeKey.
+	isPostponed     bool     // A gate has held the host back before its renewal.
 
 	// These say which kinds of steps the playbook has, whether or not they have run.
 	canChange bool
@@ -129,6 +130,7 @@ func sumUpSteps(steps []*engine.StepReport) (s hostSteps) {
 			}
 		}
 		s.changed = s.changed || changesOrWould(step)
+		s.isPostponed = s.isPostponed || step.Postponed != "" && !s.canRenew
 		s.canChange = s.canChange || step.Effect == engine.Changes
 		isScript := step.ID == "renew" && step.Role != engine.RoleRenewsDue // No plan knows what that will renew.
 		isForecast := step.Status == engine.StatusPlanned || step.Status == engine.StatusPending

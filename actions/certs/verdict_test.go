@@ -191,6 +191,18 @@ func TestFindingsThatTheRunTakesCareOf(t *testing.T) {
 	}
 }
 
+func TestPostponedRenewalIsNotBlamedForACopy(t *testing.T) {
+	copied := homeCopy{}.finding("/root/.kube/config", true, time.Now())
+	renewal, gate := &engine.StepReport{Effect: engine.Changes, Role: engine.RoleRenewsDue}, &engine.StepReport{Postponed: "frozen"}
+	adviceAfter := func(steps ...*engine.StepReport) advice.Advice {
+		findings := []engine.Finding{copied}
+		sumUpSteps(steps).adviseOnLeftCopies(findings)
+		return findings[0].Advised()
+	}
+	require.True(t, adviceAfter(gate, renewal).Runs(advice.Renew))
+	require.False(t, adviceAfter(renewal, gate).Runs(advice.Renew))
+}
+
 func TestAnotherMasterSignsDamagedCertificates(t *testing.T) {
 	steps := hostSteps{expiry: Expiry{Certificates: []Certificate{
 		{CA: "ca", Path: "/good.crt"},
