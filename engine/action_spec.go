@@ -223,5 +223,9 @@ func (r Registry) SkipsWithoutBackup(step schema.Step) bool {
 func (r Registry) actionAtPlace(name string) hooks.Action {
 	spec := r[name]
 	onlyJudges := spec.Verb == "" && spec.Load == nil // A plug-in has no verb until it is loaded.
-	return hooks.Action{Postpones: spec.Postpones, Acts: !onlyJudges && spec.Effect != Waits}
+	action := hooks.Action{Postpones: spec.Postpones, Acts: !onlyJudges && spec.Effect != Waits}
+	if spec.Effect != Waits {
+		action.IsSilentGate = spec.CanBeGate
+	}
+	return action
 }

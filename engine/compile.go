@@ -94,7 +94,7 @@ func (c Compiler) Compile() (*Plan, error) {
 	}
 	playbook, implied := c.withImpliedHookPoint(playbook)
 	missing := hooks.Missing(playbook)
-	playbook, placed, err := hooks.Expand(playbook, c.Registry.actionAtPlace)
+	playbook, placed, err := hooks.Expand(playbook, c.Registry.actionAtPlace, c.hookOnlyAsks(playbook))
 	if err != nil {
 		return nil, err
 	}

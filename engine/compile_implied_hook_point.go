@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"slices"
+	"sync"
 
 	"certbook/engine/internal/hooks"
 	"certbook/engine/language/reads"
@@ -95,18 +96,12 @@ func (c Compiler) gatesWithLookups(playbook *schema.Playbook) map[string]bool {
 // playsToHold returns the first play that does more than read, and the hosts of that play and of the later ones. There
 // are no hosts if the playbook cannot change any. Only its compiled steps tell that, so it is compiled without the gates.
 func (c Compiler) playsToHold(playbook *schema.Playbook) (firstPlay string, hosts []string) {
-	expanded, placed, err := hooks.Expand(playbook, c.Registry.actionAtPlace)
-	if err != nil { // The real compilation reports it.
-		return "", nil
-	}
-	c.Cache = nil
-	b := newBuilder(c, expanded, placed)
-	b.addPlays()
-	if !b.plan.CanChangeHosts() {
+	plan := c.draft(playbook)
+	if !plan.CanChangeHosts() {
 		return "", nil
 	}
 	acts := func(step PlannedStep) bool { return step.mayChange() && !step.takesLock() }
-	for _, play := range b.plan.Plays {
+	for _, play := range plan.Plays {
 		if firstPlay == "" && slices.ContainsFunc(slices.Concat(play.Steps, play.Finally), acts) {
 			firstPlay = play.Name
 		}
@@ -116,6 +111,28 @@ func (c Compiler) playsToHold(playbook *schema.Playbook) (firstPlay string, host
 	}
 	slices.Sort(hosts)
 	return firstPlay, slices.Compact(hosts)
+}
+
+// draft compiles the steps of a playbook, only to learn what they do. The real compilation reports any error.
+func (c Compiler) draft(playbook *schema.Playbook) *Plan {
+	expanded, placed, err := hooks.Expand(playbook, c.Registry.actionAtPlace, func(schema.Step) bool { return false })
+	if err != nil {
+		return &Plan{}
+	}
+	c.Cache = nil
+	b := newBuilder(c, expanded, placed)
+	b.addPlays()
+	return b.plan
+}
+
+// hookOnlyAsks returns a function that reports whether a hook of a playbook is a query, or only judges.
+func (c Compiler) hookOnlyAsks(playbook *schema.Playbook) func(hook schema.Step) bool {
+	steps := sync.OnceValue(func() []*PlannedStep { return slices.Collect(c.draft(playbook).allSteps) })
+	return func(hook schema.Step) bool {
+		isCopy := func(step *PlannedStep) bool { return step.placed != nil && step.written.ID.Pos == hook.ID.Pos }
+		acts := func(step *PlannedStep) bool { return isCopy(step) && (!step.onlyAsks() || step.spec.Effect == Waits) }
+		return slices.ContainsFunc(steps(), isCopy) && !slices.ContainsFunc(steps(), acts)
+	}
 }
 
 func unusedPlayName(playbook *schema.Playbook, name string) string {

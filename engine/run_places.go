@@ -184,7 +184,7 @@ func (s *stepRun) watches(step *PlannedStep, host string) bool {
 	if !place.Watched[step.documentID] || bound == nil {
 		return false
 	}
-	if place.Place == hooks.LookAhead || hooks.IsForWholeRun(place.Place) {
+	if place.Place == hooks.LookAhead || hooks.IsForWholeRun(place.Place) || place.OnlyGates {
 		return bound.effect == Changes || bound.effect == Prepares
 	}
 	return bound.effect == Changes && step.On == "" // A step on another machine is no reason to drain this one.

@@ -41,6 +41,7 @@ type Step struct {
 	Earlier   string          // the ID of the opener on whose outputs this one builds, or ""
 	BeforeRun string          // the ID of the opener of before_run, or ""
 	HoldingUp []string        // the IDs of the steps that an emergency skips, because they could delay it
+	OnlyGates bool            // whether the place is one of earlyGates
 }
 
 // Opens reports whether the step opens a place. It is false for nil.
@@ -59,11 +60,14 @@ func PrecedesWholeRun(name string) bool {
 type Action struct {
 	Postpones bool // It may leave its host to a later run.
 	Acts      bool // It does more than judge, ask or wait.
+
+	IsSilentGate func(with schema.Arguments) bool // It is a gate that asks no person. This may be nil.
 }
 
 // expander replaces the places of a playbook by steps.
 type expander struct {
 	actionOf func(name string) Action
+	onlyAsks func(hook schema.Step) bool
 	book     *schema.Playbook  // with the overlays applied
 	placed   map[string]*Step  // by ID: the steps that were added so far
 	takenIDs map[string]bool   // the IDs of the playbook's steps and of the added ones
@@ -72,10 +76,12 @@ type expander struct {
 	errs     schema.Diagnostics
 }
 
-// Expand returns a playbook with steps instead of places, and what is known about those steps.
-func Expand(book *schema.Playbook, actionOf func(name string) Action) (*schema.Playbook, map[string]*Step, error) {
+// Expand returns a playbook with steps instead of places, and what is known about those steps. onlyAsks tells the
+// hooks that leave nothing behind, such as a query.
+func Expand(book *schema.Playbook, actionOf func(name string) Action, onlyAsks func(hook schema.Step) bool) (*schema.Playbook, map[string]*Step, error) {
 	e := expander{
 		actionOf: actionOf,
+		onlyAsks: onlyAsks,
 		book:     book,
 		placed:   map[string]*Step{},
 		takenIDs: map[string]bool{},
@@ -89,6 +95,7 @@ func Expand(book *schema.Playbook, actionOf func(name string) Action) (*schema.P
 	out := *book
 	out.Plays = nil
 	for i, play := range book.Plays {
+		play.Steps = slices.Concat(e.earlyGates(i), play.Steps)
 		for _, place := range play.Places {
 			e.insert(&play, place, e.expand(i, place))
 		}
@@ -183,11 +190,15 @@ func (e *expander) expand(play int, place schema.Place) []schema.Step {
 		windows = e.earlyWindows()
 	}
 	opener := e.newOpenerStep(play, place, place.Name)
-	steps = append(steps, opener)
+	return slices.Concat(steps, []schema.Step{opener}, e.copiesAt(play, place, opener, slices.Concat(windows, inserted)))
+}
 
+// copiesAt returns the copies of some hooks that follow the opener of a place. play is the index of its play.
+func (e *expander) copiesAt(play int, place schema.Place, opener schema.Step, hooks []schema.Step) (steps []schema.Step) {
+	inserted := e.stepsAt(place.Name)
 	later := e.stepsUntilFormerCopy(play, place)
 	e.ids = maps.Clone(e.ids) // The steps at earlier places must not see the IDs of this one.
-	for _, step := range slices.Concat(windows, inserted) {
+	for _, step := range hooks {
 		isEarlyWindow := !slices.ContainsFunc(inserted, hasID(step.ID.Value))
 		hasOtherCopies := isEarlyWindow || e.isRepeated(place.Name)
 		id := e.newID(play, step.ID.Value, hasOtherCopies)

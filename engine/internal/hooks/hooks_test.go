@@ -1,6 +1,7 @@
 package hooks
 
 import (
+	"strings"
 	"testing"
 
 	"certbook/schema"
@@ -37,7 +38,7 @@ func expandWith(t *testing.T, hookPoint, step string) (map[string]string, error)
 
 	expanded, _, err := Expand(book, func(name string) Action {
 		return Action{Postpones: name == "postpone", Acts: name == "run-command"}
-	})
+	}, nil)
 	conditions := map[string]string{}
 	for _, step := range expanded.Steps() {
 		if step.When != nil {
@@ -89,4 +90,44 @@ func TestBackupCannotBeReadBeforeItIsMade(t *testing.T) {
 
 	_, err = expandWith(t, "before_host", `{id: hook, action: print, with: {message: "change.backup comes later"}}`)
 	require.NoError(t, err)
+}
+
+func TestOnlyGatesAndTheirQueriesRunAheadOfTheHooks(t *testing.T) {
+	const (
+		ahead = `{version: 1, name: extend-ca, plays: [{name: first, hosts: all, steps: [{place: before_run}]},
+			{name: extend, hosts: all, steps: [{id: cas, action: install-cas}]},
+			{name: renew, hosts: all, steps: [{id: later, action: query}, {place: before_host}, {id: work, action: run-command}]},
+			{name: others, hosts: all, steps: [{place: before_host}, {id: more, action: run-command}]}]}`
+		drain, ask = `{id: drain, action: run-command}`, `{id: ask, action: query}`
+		nextItem   = `]}, {at: before_host, steps: [`
+	)
+	gate := func(when string) string { return `{id: gate, action: postpone, when: '` + when + `'}` }
+	for steps, want := range map[string]string{
+		drain + "," + ask:                                    "cas",
+		drain + "," + gate("host.vars.frozen"):               "extend.before_host extend.gate cas",
+		ask + "," + gate("steps.ask.rc > 0") + "," + drain:   "extend.before_host extend.ask extend.gate cas",
+		drain + nextItem + ask + "," + gate("steps.ask.rc"):  "extend.before_host extend.ask extend.gate cas",
+		drain + "," + ask + "," + gate("steps.ask.rc > 0"):   "cas",
+		drain + "," + gate("steps.drain.failed"):             "cas",
+		drain + "," + gate("hosts.m1.steps.drain.failed"):    "cas",
+		drain + "," + gate(`any(gather("drain.failed"), #)`): "cas",
+		gate("steps.later.rc > 0"):                           "cas",
+	} {
+		book, err := schema.ParsePlaybook(&schema.Source{Name: "book.yaml", Data: []byte(ahead)})
+		require.NoError(t, err)
+		overlay, err := schema.ParseOverlay(&schema.Source{Name: "site.yaml", Data: []byte("{version: 1, insert: [{at: before_host, steps: [" + steps + "]}]}")})
+		require.NoError(t, err)
+		book, err = book.With(overlay)
+		require.NoError(t, err)
+		actionOf := func(name string) Action {
+			return Action{IsSilentGate: func(schema.Arguments) bool { return name == "postpone" }}
+		}
+		expanded, _, err := Expand(book, actionOf, func(hook schema.Step) bool { return hook.Action.Value != "run-command" })
+		require.NoError(t, err)
+		var ids []string
+		for _, step := range expanded.Plays[1].Steps {
+			ids = append(ids, step.ID.Value)
+		}
+		assert.Equal(t, want, strings.Join(ids, " "), steps)
+	}
 }

@@ -1,0 +1,88 @@
+//go:build full
+
+package cas_test
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+	"time"
+
+	"certbook/actions/node/nodetest"
+	"certbook/cmd/internal/clitest"
+	"certbook/lab/kubeadm"
+
+	"github.com/stretchr/testify/require"
+)
+
+// gatesAtBeforeHost writes an overlay whose gates are closed on the host in the variable frozen.
+func gatesAtBeforeHost(t *testing.T, steps string) string {
+	t.Helper()
+	overlay := filepath.Join(t.TempDir(), "gates.yaml")
+	nodetest.Put(t, overlay, "{version: 1, vars: {frozen: none}, insert: [{at: before_host, steps: ["+steps+"]}]}", 0o600)
+	return overlay
+}
+
+const postponeIfFrozen = `{id: hold, action: postpone, when: host.name == vars.frozen, with: {reason: not today}}`
+
+func TestGateOfAHostHoldsItsCAs(t *testing.T) {
+	t.Parallel()
+	for name, steps := range map[string]string{
+		"window": `{id: hold, action: maintenance-window, when: host.name == vars.frozen, with: {zone: UTC, freezes: [{from: 2020-01-01, to: 2099-01-01}]}}`,
+		"assert": `{id: hold, action: assert, with: {that: "${change.node != vars.frozen}", attention: true}}`,
+		"lookup": `{id: ask, action: run-command, with: {argv: [echo, "${host.name}"], read_only: true}},
+			{id: hold, action: postpone, when: trim(steps.ask.stdout) == vars.frozen, with: {reason: not today}}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+			before := s.KubernetesFiles()
+			run := []string{"run", "extend-ca", "--yes", "--set", "ca_validity=9000d", "-f", gatesAtBeforeHost(t, steps)}
+
+			s.Ends(clitest.AttentionCode, append(run, "--set", "frozen=m2")...)
+			require.True(t, maps.Equal(before, s.KubernetesFiles()), "no file has changed")
+
+			s.Ends(0, run...)
+			require.NotEqual(t, before, s.KubernetesFiles())
+		})
+	}
+}
+
+func TestGateOfAHostHoldsNewKeys(t *testing.T) {
+	t.Parallel()
+	for _, playbook := range []string{"rotate-ca", "rotate-sa-key"} {
+		t.Run(playbook, func(t *testing.T) {
+			t.Parallel()
+			s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+			s.Ends(clitest.AttentionCode, "run", playbook, "--yes", "-f", gatesAtBeforeHost(t, postponeIfFrozen), "--set", "frozen=m1")
+			require.NoDirExists(t, filepath.Join(s.Dir, "m1/var/lib/certbook/rotation"))
+		})
+	}
+}
+
+func TestGateOfAHostHoldsTheSourceOfARestoredCA(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+	for _, master := range clitest.SandboxMasters {
+		require.NoError(t, os.Remove(s.PKI(master, "sa.pub")))
+	}
+	before := s.KubernetesFiles()
+	out := s.Ends(clitest.AttentionCode, "run", "restore-ca", "--yes", "-f", gatesAtBeforeHost(t, postponeIfFrozen), "--set", "frozen=m1")
+	require.True(t, maps.Equal(before, s.KubernetesFiles()), out)
+}
+
+func TestGateOfAWorkerHoldsItsCA(t *testing.T) {
+	t.Parallel()
+	m1, _, _ := clitest.MastersOfTwoClusters(t)
+	s := newCASite(t, map[string]kubeadm.Tree{"m1": m1, "w1": clitest.Worker(t, m1, "w1", time.Now().Add(30*time.Minute))})
+	before := s.files(t)
+	code, stdout, stderr := clitest.Certbook(t, append([]string{
+		"run", "extend-ca", "--yes", "--run-dir", s.RunDir, "-f", gatesAtBeforeHost(t, postponeIfFrozen),
+		"--set", "frozen=w1", "--set", "ca_validity=9000d", "--set", "restart=none", "--set", "verify_served=false",
+	}, s.Flags...)...)
+	require.Equal(t, clitest.AttentionCode, code, stdout+stderr)
+	require.True(t, reflect.DeepEqual(before["w1"], s.files(t)["w1"]), stdout)
+	require.NotEqual(t, before["m1"], s.files(t)["m1"])
+}
