@@ -38,7 +38,7 @@ insert: [{before: gate, steps: [{id: approve, action: confirm, with: {message: "
 	nodetest.Put(t, s.Inventory, nodetest.Text(t, s.Inventory)+"overlays: [site.yaml]\n", 0o600)
 	before := s.KubernetesFiles()
 	for _, playbook := range []string{"rotate-sa-key", "extend-ca"} {
-		require.Regexp(t, `would\s+change\s+a\s+CA\s+or\s+sa.key\s+without\s+the\s+step\s+approve`, s.Ends(1, "run", playbook, "--unattended"))
+		require.Regexp(t, `would\s+run\s+without\s+the\s+gate\s+approve`, s.Ends(2, "run", playbook, "--unattended"))
 	}
 	nodetest.Put(t, s.Dir+"/site.yaml", strings.Replace(nodetest.Text(t, s.Dir+"/site.yaml"), "before: gate", "at: before_host", 1), 0o644)
 	for _, playbook := range []string{"rotate-sa-key", "extend-ca"} {
