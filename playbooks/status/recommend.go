@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/certs"
+	"certbook/actions/kube/catalog"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/playbooks/status/diagnosis"
@@ -198,6 +200,8 @@ func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advi
 		return []advice.Advice{start}
 	case !needsEtcd:
 		return []advice.Advice{start, command.After(display.Message("or go on without %s", lost))}
+	case masters-lostMasters < quorum && slices.ContainsFunc(c.Hosts, usesExternalEtcd): // Its data is not on the masters.
+		return []advice.Advice{start}
 	case masters-lostMasters < quorum:
 		return []advice.Advice{start, advice.Manual(display.Message(
 			"etcd needs %d of these %d masters for a quorum: with fewer, new certificates "+
@@ -206,6 +210,14 @@ func (c Cluster) reachHosts(g goal, command, repair advice.Advice) []advice.Advi
 	}
 	return []advice.Advice{start, command.After(display.Message(
 		"or, if %s no longer exists, go on without it", lost))}
+}
+
+// usesExternalEtcd reports whether a host is known to run an API server, but no member of etcd.
+func usesExternalEtcd(h overview.HostCheck) bool {
+	has := func(name string) bool {
+		return slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.Name == name })
+	}
+	return h.Expiry != nil && has(catalog.APIServing) && !has(catalog.EtcdServer)
 }
 
 // mayBeMaster reports whether a host is not known to be a worker or an etcd host. A worker has no fingerprint of CAs.

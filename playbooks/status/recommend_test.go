@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/certs"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/metrics"
@@ -39,6 +40,24 @@ func TestAdviceForLostMasters(t *testing.T) {
 		next("recover", "m3"))
 	require.Regexp(t, `^start m2, m3, then try again: .*\netcd needs 2 of these 3 masters for a quorum`, next("recover", "m2", "m3"))
 	require.NotContains(t, next("kubelets", "m3"), "etcd")
+}
+
+func TestNoSnapshotIsAdvisedForAnExternalEtcd(t *testing.T) {
+	next := func(certificates ...certs.Certificate) string {
+		rep := &engine.Report{
+			Outcome: engine.OutcomeUnchanged, Order: []string{"m1", "m2", "m3"},
+			Hosts: map[string]*engine.HostReport{"m1": {}, "m2": {Unreachable: true}, "m3": {Unreachable: true}},
+			Steps: map[string][]*engine.StepReport{"m1": {{Outputs: certs.Expiry{CAs: "ab", Certificates: certificates}}}},
+		}
+		rep.Plays = []engine.PlayReport{{Group: "masters", Batches: [][]string{rep.Order}}}
+		in := &engine.Invocation{Playbook: "recover", Inventory: "prod.yaml"}
+		c := Of(rep, in, now)
+		c.Recommend(rep, engine.Origin{Invocation: in}, nil, ScopeOf(in))
+		return strings.Join(c.Next, "\n")
+	}
+	api, etcd := certs.Certificate{Name: "apiserver", State: "ok"}, certs.Certificate{Name: "etcd-server", State: "ok"}
+	require.Contains(t, next(api, etcd), "restore a snapshot")
+	require.Equal(t, "start m2, m3, then try again: certbook run recover -i prod.yaml", next(api))
 }
 
 // TestEveryChoice tries each goal with each route of up to two steps.
