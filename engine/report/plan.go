@@ -131,6 +131,7 @@ func readPlan(rep *engine.Report, s Style) *planned {
 		slices.SortStableFunc(rows, func(a, b *row) int { return a.place - b.place })
 		p.rows = joinChecks(append(p.rows, byHosts(rows, rep.Order)...))
 	}
+	p.rows = slices.CompactFunc(p.rows, (*row).repeats)
 	changed := map[string]bool{}
 	for _, r := range p.rows {
 		p.unsure = p.unsure || r.isConditional && changesHost(r.step)
@@ -258,6 +259,13 @@ func join(rows []*row, r *row, host string) []*row {
 func (r *row) isAlike(other *row) bool {
 	hasSameCondition := other.isConditional == r.isConditional && other.step.DependsOn == r.step.DependsOn
 	return other.verb == r.verb && other.why == r.why && (hasSameCondition || r.verb == check)
+}
+
+// repeats reports whether two rows would read the same, because they are of built-in steps that only the run can decide.
+func (r *row) repeats(other *row) bool {
+	areUnnamed := r.isConditional && other.isConditional && r.step.IsBuiltIn && other.step.IsBuiltIn
+	doTheSame := r.verb == other.verb && r.why == other.why && slices.Equal(r.subjects, other.subjects)
+	return areUnnamed && doTheSame && r.step.Play == other.step.Play && r.step.On == other.step.On && slices.Equal(r.hosts, other.hosts)
 }
 
 // longList is the length of a list of subjects that is too long to be read twice.

@@ -284,3 +284,17 @@ func TestPlanNamesEachCheckOnce(t *testing.T) {
 		require.Contains(t, text.String(), "  verify  "+want+"\n")
 	}
 }
+
+func TestBuiltInStepsThatReadAlikeShareARow(t *testing.T) {
+	rep := planReport([]string{"m1"}, serially("p", []string{"m1"}))
+	for _, id := range []string{"backup_kubernetes", "backup_pki", "ours"} {
+		rep.Steps["m1"] = append(rep.Steps["m1"], &engine.StepReport{
+			ID: id, Play: "p", Verb: "back up", Object: "path", Status: engine.StatusPending, DependsOn: "expiry", IsBuiltIn: id != "ours",
+		})
+	}
+	_, changes := report.Planned(rep)
+	require.Equal(t, []report.Line{
+		{Label: "back up", Text: "paths, if needed"},
+		{Label: "back up", Text: "paths (step ours), depending on step expiry"},
+	}, changes)
+}
