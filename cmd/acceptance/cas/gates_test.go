@@ -3,6 +3,10 @@
 package cas_test
 
 import (
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
 	"maps"
 	"os"
 	"path/filepath"
@@ -48,6 +52,23 @@ func TestGateOfAHostHoldsItsCAs(t *testing.T) {
 			require.NotEqual(t, before, s.KubernetesFiles())
 		})
 	}
+}
+
+func TestGateOfAMasterKnowsThatItIsDown(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+	ca, err := tls.LoadX509KeyPair(s.PKI("m1", "ca.crt"), s.PKI("m1", "ca.key"))
+	require.NoError(t, err)
+	api, err := tls.LoadX509KeyPair(s.PKI("m1", "apiserver.crt"), s.PKI("m1", "apiserver.key"))
+	require.NoError(t, err)
+	api.Leaf.NotAfter = time.Now().Add(-time.Minute)
+	expired, err := x509.CreateCertificate(rand.Reader, api.Leaf, ca.Leaf, api.Leaf.PublicKey, ca.PrivateKey)
+	require.NoError(t, err)
+	nodetest.Put(t, s.PKI("m1", "apiserver.crt"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: expired})), 0o644)
+
+	const askUnlessDown = `{id: ask, action: run-command, when: not change.down, with: {argv: [test, "${host.name}", "!=", m1], read_only: true}},
+		{id: hold, action: postpone, when: steps.ask.stdout contains vars.frozen, with: {reason: not today}}`
+	s.Ends(0, "run", "extend-ca", "--yes", "--set", "ca_validity=9000d", "-f", gatesAtBeforeHost(t, askUnlessDown))
 }
 
 func TestGateOfAHostHoldsNewKeys(t *testing.T) {
