@@ -50,22 +50,18 @@ func (e *expander) stepsThatCanRunIn(play int) (steps []schema.Step) {
 	isMissing := func(id string) bool {
 		return !slices.ContainsFunc(earlier, hasID(id)) && !slices.ContainsFunc(steps, hasID(id))
 	}
-	isRead := reads.Names{}
-	for _, step := range e.stepsAt(schema.BeforeHost) {
+	hooks := e.stepsAt(schema.BeforeHost)
+	var isRead reads.Names
+	for _, step := range hooks {
 		isRead = append(isRead, reads.Of(step, reads.AllKeys)...)
 	}
-	for _, placed := range e.book.Placed {
-		if placed.At.Value != schema.BeforeHost {
+	for i, step := range hooks {
+		if step.Off != "" || slices.ContainsFunc(reads.Of(step, reads.AllKeys).FieldsOf("steps"), isMissing) {
 			continue
 		}
-		for i, step := range placed.Steps {
-			if step.Off != "" || slices.ContainsFunc(reads.Of(step, reads.AllKeys).FieldsOf("steps"), isMissing) {
-				continue
-			}
-			// A query that follows a drain in the same item may ask what has become of that.
-			if e.isGate(step) || isRead.Has("steps", step.ID.Value) && !slices.ContainsFunc(placed.Steps[:i+1], e.doesWork) {
-				steps = append(steps, step)
-			}
+		// A query that follows a drain may ask what has become of that.
+		if e.isGate(step) || isRead.Has("steps", step.ID.Value) && !slices.ContainsFunc(hooks[:i+1], e.doesWork) {
+			steps = append(steps, step)
 		}
 	}
 	return steps

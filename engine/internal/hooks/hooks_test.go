@@ -106,7 +106,7 @@ func TestOnlyGatesAndTheirQueriesRunAheadOfTheHooks(t *testing.T) {
 		drain + "," + ask:                                    "cas",
 		drain + "," + gate("host.vars.frozen"):               "extend.before_host extend.gate cas",
 		ask + "," + gate("steps.ask.rc > 0") + "," + drain:   "extend.before_host extend.ask extend.gate cas",
-		drain + nextItem + ask + "," + gate("steps.ask.rc"):  "extend.before_host extend.ask extend.gate cas",
+		drain + nextItem + ask + "," + gate("steps.ask.rc"):  "cas",
 		drain + "," + ask + "," + gate("steps.ask.rc > 0"):   "cas",
 		drain + "," + gate("steps.drain.failed"):             "cas",
 		drain + "," + gate("hosts.m1.steps.drain.failed"):    "cas",
