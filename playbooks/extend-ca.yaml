@@ -68,12 +68,6 @@ plays:
           validity: ${vars.ca_validity}
           extend: true
 
-      # The gates are asked before the CAs are written, and must know whether a master is down.
-      - id: master_expiry
-        action: check-expiry
-        when: '"masters" in host.groups && not steps.chosen.down && not vars.all_at_once'
-        with: {before: 1h, missing: "${vars.missing}"}
-
       # This step names the missing nodes in the plan. The step left_out reports them at the end.
       - id: not_listed
         action: find-left-out
@@ -102,7 +96,9 @@ plays:
         with:
           node: ${steps?.machine?.node ?? steps.worker.node}
           kubeadm: ${steps?.machine?.kubeadm ?? steps.worker.kubeadm}
-          down: ${(steps?.master_expiry?.control_plane_expired ?? 0) > 0}
+          down: >-
+            ${not steps.chosen.down && not vars.all_at_once &&
+            any(steps?.own_cas?.cas ?? [], .master && .serves && (.expired || .stopped))}
           emergency: ${steps.chosen.down || vars.all_at_once}
 
   # The old and the new certificate verify the same, so hosts may differ for a

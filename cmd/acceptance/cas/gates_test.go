@@ -71,6 +71,17 @@ func TestGateOfAMasterKnowsThatItIsDown(t *testing.T) {
 	s.Ends(0, "run", "extend-ca", "--yes", "--set", "ca_validity=9000d", "-f", gatesAtBeforeHost(t, askUnlessDown))
 }
 
+func TestHeldExtensionKeepsTheFindingsOfACheck(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 9*24*time.Hour, func(string) {})
+	s.Ends(clitest.AttentionCode, "check", "--run-dir", s.Runs)
+
+	overlay := gatesAtBeforeHost(t, postponeIfFrozen)
+	s.Ends(clitest.AttentionCode, "run", "extend-ca", "--yes", "--set", "ca_validity=9000d", "-f", overlay, "--set", "frozen=m1")
+	_, status, _ := clitest.Certbook(t, "status", "--run-dir", s.Runs)
+	require.Contains(t, status, "the kubelet does not renew it by itself")
+}
+
 func TestGateOfAHostHoldsNewKeys(t *testing.T) {
 	t.Parallel()
 	for _, playbook := range []string{"rotate-ca", "rotate-sa-key"} {
