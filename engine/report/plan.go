@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -79,6 +80,8 @@ type planned struct {
 	deeds  []*deed
 	rows   []*row
 	unsure bool // a step depends on changes that only a run makes, and may itself change something
+
+	isOfUser map[string]bool // By ID, these are the steps that the user has written.
 }
 
 // row is what one step does with the same subjects, for the same reason.
@@ -94,6 +97,7 @@ type row struct {
 	place    int // among the rows of its step, on the host where it comes last
 
 	isConditional bool // Only the run can tell whether the step does this.
+	isUnnamed     bool // The row is conditional, and the user has written neither its step nor the one that it depends on.
 }
 
 // deed is everything that is done with objects of one kind, such as all renewals of
@@ -115,7 +119,12 @@ const (
 const disabled = "disabled: "
 
 func readPlan(rep *engine.Report, s Style) *planned {
-	p := &planned{Style: s, rep: rep}
+	p := &planned{Style: s, rep: rep, isOfUser: map[string]bool{}}
+	for _, steps := range rep.Steps {
+		for _, step := range steps {
+			p.isOfUser[step.ID] = !step.IsBuiltIn && !isHookPoint(step.Action)
+		}
+	}
 	for _, id := range stepOrder(rep) {
 		var rows []*row
 		for _, host := range rep.Order {
@@ -207,10 +216,11 @@ func isHookPoint(name string) bool { return slices.Contains(schema.PlaceNames(),
 // conditionalRow returns what a step may do, depending on the steps before it.
 func (p *planned) conditionalRow(s *engine.StepReport) *row {
 	r := &row{step: s, verb: cmp.Or(s.Verb, "run"), isConditional: true}
+	r.isUnnamed = s.IsBuiltIn && !p.isOfUser[path.Base(s.DependsOn)] // The step of another host is HOST/ID.
 	subject := p.Say("step %s", s.ID)
 	switch {
 	case r.verb == "run" || s.Object == "":
-	case s.IsBuiltIn:
+	case r.isUnnamed:
 		subject = p.objects(s)
 	default:
 		subject = p.objects(s) + " (" + subject + ")"
@@ -263,7 +273,7 @@ func (r *row) isAlike(other *row) bool {
 
 // repeats reports whether two rows would read the same, because they are of built-in steps that only the run can decide.
 func (r *row) repeats(other *row) bool {
-	areUnnamed := r.isConditional && other.isConditional && r.step.IsBuiltIn && other.step.IsBuiltIn
+	areUnnamed := r.isUnnamed && other.isUnnamed
 	doTheSame := r.verb == other.verb && r.why == other.why && slices.Equal(r.subjects, other.subjects)
 	return areUnnamed && doTheSame && r.step.Play == other.step.Play && r.step.On == other.step.On && slices.Equal(r.hosts, other.hosts)
 }

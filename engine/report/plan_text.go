@@ -208,7 +208,7 @@ func (p *planned) text(r *row) string {
 		text += " (" + where + ")"
 	}
 	switch {
-	case r.isConditional && r.step.DependsOn != "" && !isHookPoint(r.step.DependsOn) && !r.step.IsBuiltIn:
+	case r.isConditional && r.step.DependsOn != "" && !isHookPoint(r.step.DependsOn) && !r.isUnnamed:
 		text = p.Say("%s, depending on step %s", text, display.Line(r.step.DependsOn))
 	case r.isConditional:
 		text = p.Say("%s, if needed", text)
