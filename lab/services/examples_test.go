@@ -19,6 +19,9 @@ import (
 
 const rulesExample = "../../playbooks/examples/environments/rules.yaml"
 
+// alwaysOpen is the variable window of those rules. An inventory has to set it, because their window holds every playbook.
+const alwaysOpen = "window: [{days: [mon-sun]}]"
+
 // hookedBook changes a file on each master, between the hook points of a host.
 const hookedBook = `version: 1
 name: mine
@@ -46,7 +49,7 @@ func TestDrainSparesTheCronJob(t *testing.T) {
 	s.createPodOf("night")
 
 	s.put("mine.yaml", hookedBook)
-	s.inventory([]string{"m1", "lb1"}, "")
+	s.inventory([]string{"m1", "lb1"}, "vars: {"+alwaysOpen+"}\n")
 	// The first argument is the kubeconfig. No kubelet stops the pods, so they get no time for that.
 	s.put("m1/usr/local/bin/kubectl", fmt.Sprintf(`#!/bin/sh
 shift
@@ -103,8 +106,8 @@ func withBalancer(t *testing.T, masters ...string) site {
 	s.put("rules.yaml", nodetest.Text(t, rulesExample))
 	s.put("mine.yaml", hookedBook)
 	s.inventory(append(masters, "lb1"), fmt.Sprintf(`overlays: [rules.yaml]
-vars: {careful: false, haproxy: [python3, %q]}
-`, filepath.Join(s.dir, "talk.py")))
+vars: {careful: false, haproxy: [python3, %q], %s}
+`, filepath.Join(s.dir, "talk.py"), alwaysOpen))
 	return s
 }
 
