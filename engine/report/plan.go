@@ -275,7 +275,8 @@ func (r *row) isAlike(other *row) bool {
 func (r *row) repeats(other *row) bool {
 	areUnnamed := r.isUnnamed && other.isUnnamed
 	doTheSame := r.verb == other.verb && r.why == other.why && slices.Equal(r.subjects, other.subjects)
-	return areUnnamed && doTheSame && r.step.Play == other.step.Play && r.step.On == other.step.On && slices.Equal(r.hosts, other.hosts)
+	runInTheSamePlace := r.step.Play == other.step.Play && r.step.On == other.step.On && slices.Equal(r.hosts, other.hosts)
+	return areUnnamed && doTheSame && runInTheSamePlace
 }
 
 // longList is the length of a list of subjects that is too long to be read twice.
