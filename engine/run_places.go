@@ -255,6 +255,7 @@ func (s *stepRun) afterRun() placeChange {
 	s.mu.Lock()
 	isLastHost := s.places.lastHost == s.h.name
 	failed := s.anyFailed || s.interruptLogged
+	hasHostFailed := s.h.err != nil
 	s.mu.Unlock()
 	if !isLastHost {
 		return placeChange{}
@@ -270,6 +271,10 @@ func (s *stepRun) afterRun() placeChange {
 	}
 	c.Active = c.Changing && !s.postponedUntouched(s.plan.Plays, hosts)
 	c.Failed = failed
+	isRepaired := !hasHostFailed && slices.Contains(c.Hosts, s.h.name)
+	if isRepaired && !c.Emergency { // After an emergency, a hook must not undo what before_run has never done.
+		c.Down = false
+	}
 	return c
 }
 
