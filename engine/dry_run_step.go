@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"certbook/engine/internal/forecast"
 	"certbook/engine/language"
@@ -139,7 +140,7 @@ func (s *stepRun) describeByArguments(report *StepReport) {
 		action, _ = s.newAction() // The run reports an error, if the step's condition holds.
 	}
 	if action == nil {
-		report.Subject = commandLineOf(s.step.args["argv"])
+		report.Subject = s.step.subjectAsWritten()
 		return
 	}
 	description := descriptionOf(action)
@@ -159,6 +160,23 @@ func (s *stepRun) describeByArguments(report *StepReport) {
 			report.Verb = verb
 		}
 	}
+}
+
+// subjectAsWritten returns the command of a step, or its argument with the tag subject if that has no expression.
+// Otherwise it returns "".
+func (s *PlannedStep) subjectAsWritten() string {
+	arguments := reflect.Indirect(reflect.ValueOf(argumentsOf(s.spec.New(Workspace{}))))
+	if arguments.Kind() != reflect.Struct {
+		return commandLineOf(s.args["argv"])
+	}
+	for field := range arguments.Type().Fields() {
+		written := s.args[field.Tag.Get("yaml")]
+		isText := field.Type.Kind() == reflect.String && !written.IsNull()
+		if field.Tag.Get("subject") == "true" && isText && !strings.Contains(written.String(), "${") {
+			return written.String()
+		}
+	}
+	return commandLineOf(s.args["argv"])
 }
 
 // hasPendingArguments reports whether an argument of the step needs a result that a plan does not have.

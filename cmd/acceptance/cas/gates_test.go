@@ -68,7 +68,18 @@ func TestGateOfAMasterKnowsThatItIsDown(t *testing.T) {
 
 	const askUnlessDown = `{id: ask, action: run-command, when: not change.down, with: {argv: [test, "${host.name}", "!=", m1], read_only: true}},
 		{id: hold, action: postpone, when: steps.ask.stdout contains vars.frozen, with: {reason: not today}}`
-	s.Ends(0, "run", "extend-ca", "--yes", "--set", "ca_validity=9000d", "-f", gatesAtBeforeHost(t, askUnlessDown))
+	afterRun := filepath.Join(t.TempDir(), "after.yaml")
+	nodetest.Put(t, afterRun, `{version: 1, insert: [{at: after_run, steps: [
+		{id: note, action: write-file, when: not change.down, with: {dest: /noted, text: done}}]}]}`, 0o600)
+
+	s.Ends(0, "run", "extend-ca", "--yes", "--set", "ca_validity=9000d", "-f", gatesAtBeforeHost(t, askUnlessDown), "-f", afterRun)
+	require.FileExists(t, filepath.Join(s.Dir, "m1/noted"), "the node works again after the run")
+}
+
+func TestPlanOfAnExtensionNamesTheKubeconfigs(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+	require.Contains(t, s.Ends(0, "plan", "extend-ca", "--set", "ca_validity=9000d"), ".kube/config")
 }
 
 func TestHeldExtensionKeepsTheFindingsOfACheck(t *testing.T) {
