@@ -255,7 +255,6 @@ func (s *stepRun) afterRun() placeChange {
 	s.mu.Lock()
 	isLastHost := s.places.lastHost == s.h.name
 	failed := s.anyFailed || s.interruptLogged
-	hasHostFailed := s.h.err != nil
 	s.mu.Unlock()
 	if !isLastHost {
 		return placeChange{}
@@ -271,11 +270,27 @@ func (s *stepRun) afterRun() placeChange {
 	}
 	c.Active = c.Changing && !s.postponedUntouched(s.plan.Plays, hosts)
 	c.Failed = failed
-	isRepaired := !hasHostFailed && slices.Contains(c.Hosts, s.h.name)
-	if isRepaired && !c.Emergency { // After an emergency, a hook must not undo what before_run has never done.
+	// A hook that needs a working host may undo one at before_run. So it runs if that one has found such a host.
+	if c.Down && s.hasRepairedHost() && slices.ContainsFunc(hosts, s.wasWorkingAtBeforeRun) {
 		c.Down = false
 	}
 	return c
+}
+
+// hasRepairedHost reports whether the run has replaced certificates or restarted something on this host, and was not
+// cut short there.
+func (s *stepRun) hasRepairedHost() bool {
+	made := s.changesMade([]string{s.h.name})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	isCutShort := s.h.err != nil || s.interruptLogged
+	return !isCutShort && len(made.Certificates)+len(made.Restarts) > 0
+}
+
+// wasWorkingAtBeforeRun reports whether the hooks at before_run could run on a host, and it was not down.
+func (s *stepRun) wasWorkingAtBeforeRun(host string) bool {
+	before := s.changeAt(host, s.step.placed.BeforeRun)
+	return before.Active && !before.Down
 }
 
 // changesMade returns what the watched steps have changed on some hosts, in all attempts, and what is still in place.
