@@ -277,14 +277,14 @@ func (s *stepRun) afterRun() placeChange {
 	return c
 }
 
-// hasRepairedHost reports whether the run has replaced certificates or restarted something on this host, and was not
-// cut short there.
+// hasRepairedHost reports whether the run has restarted something on this host, because a restart waits until the
+// node works. That proves nothing if the host has failed, or if the run was interrupted.
 func (s *stepRun) hasRepairedHost() bool {
 	made := s.changesMade([]string{s.h.name})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	isCutShort := s.h.err != nil || s.interruptLogged
-	return !isCutShort && len(made.Certificates)+len(made.Restarts) > 0
+	return !isCutShort && len(made.Restarts) > 0
 }
 
 // wasWorkingAtBeforeRun reports whether the hooks at before_run could run on a host, and it was not down.
