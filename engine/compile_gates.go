@@ -72,6 +72,12 @@ func (s *PlannedStep) isGate(precedesChanges bool) bool {
 // isBuiltIn reports whether the step is Certbook's and not the site's, even if it stands in a copy of its playbook.
 func (s *PlannedStep) isBuiltIn() bool { return isShipped(s.pos) || s.written.IsCopied }
 
+// isReplaced reports whether an overlay of the site has given the step another action.
+func (s *PlannedStep) isReplaced() bool {
+	action := s.written.Action.Pos
+	return !isShipped(action) && action.Source != s.pos.Source
+}
+
 // asks reports whether the step is a gate that puts a question to the user.
 func (s *PlannedStep) asks() bool { return s.spec.IsGate != nil && s.spec.Effect == Waits }
 

@@ -273,3 +273,13 @@ func TestImpliedHookPointDoesNotHoldTheExpiryDatesBack(t *testing.T) {
 	}
 	require.Equal(t, []string{"before"}, ran)
 }
+
+func TestReplacedStepIsNotBuiltIn(t *testing.T) {
+	t.Parallel()
+	c := compilerWithOverlay(t, "plays: [{name: p, hosts: m1, steps: [{id: a, action: set, with: {key: a}}, {id: b, action: set, with: {key: b}}]}]",
+		"{version: 1, steps: [{id: a, with: {key: other}}, {id: b, action: put, with: {key: b}}]}")
+	c.Playbook.Source.Name = "<built-in>"
+	steps := newWorld().runCompiled(t, c).Steps["m1"]
+	require.True(t, steps[0].IsBuiltIn, "it only has other arguments")
+	require.False(t, steps[1].IsBuiltIn)
+}

@@ -288,7 +288,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 		Play: s.play.Name, Finally: s.inFinally(),
 		Effect: s.step.bound(s.h.name).effect, Object: s.step.spec.Object, Role: s.step.spec.Role,
 
-		FromOverlay: s.isFromOverlay(s.step), IsBuiltIn: s.step.isBuiltIn(),
+		FromOverlay: s.isFromOverlay(s.step), IsBuiltIn: s.step.isBuiltIn() && !s.step.isReplaced(),
 
 		Status: status, Reason: e.Message,
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: res.Postponed,
