@@ -277,8 +277,8 @@ func (s *stepRun) afterRun() placeChange {
 	return c
 }
 
-// hasRepairedHost reports whether the run has restarted something on this host, because a restart waits until the
-// node works. That proves nothing if the host has failed, or if the run was interrupted.
+// hasRepairedHost reports whether the run has restarted something on this host, because the built-in playbooks then
+// wait until the node works. That proves nothing if the host has failed, or if the run was interrupted.
 func (s *stepRun) hasRepairedHost() bool {
 	made := s.changesMade([]string{s.h.name})
 	s.mu.Lock()

@@ -185,7 +185,7 @@ func TestEmergencySkipsWhatWouldHoldItUp(t *testing.T) {
 	require.Contains(t, fmt.Sprint(w.events), "these steps of your overlays are skipped: window, a, drain")
 }
 
-// repair restarts something on each host that is due. The step a only prepares that, as a backup does.
+// repair restarts something on each host that is due. The step a renews a certificate.
 const repair = `vars: {down: [%s], due: [%s], emergency: %v}
 plays:
 - {name: begin, hosts: masters, steps: [{place: before_run, with: {down: "${host.name in vars.down}", emergency: "${vars.emergency}"}}]}
@@ -207,7 +207,7 @@ func TestAfterRunKnowsWhetherItsHostIsStillDown(t *testing.T) {
 	}{
 		"repaired":                {down: "m1", due: "m1, m2", restarts: true, want: "m1 say down-false"},
 		"a later host has failed": {down: "m1", due: "m1, m2", restarts: true, fails: "m2 set a", want: "m1 say down-false"},
-		"only prepared":           {down: "m1", due: "m1, m2", want: "m1 say down-true"},
+		"nothing has restarted":   {down: "m1", due: "m1, m2", want: "m1 say down-true"},
 		"no other host changes":   {down: "m1", due: "m1", restarts: true, want: "m1 say down-true"},
 		"all were down":           {down: "m1, m2", due: "m1, m2", restarts: true, want: "m1 say down-true"},
 		"an emergency":            {down: "m1", due: "m1, m2", restarts: true, emergency: true, want: "m1 say down-true"},
@@ -216,6 +216,9 @@ func TestAfterRunKnowsWhetherItsHostIsStillDown(t *testing.T) {
 		require.NoError(t, err)
 		book := compiler(t, fmt.Sprintf(repair, c.down, c.due, c.emergency, c.restarts))
 		book.Overlays = []*schema.Overlay{overlay}
+		renews := book.Registry["set"]
+		renews.Object = "certificate"
+		book.Registry["set"] = renews
 		plan, err := book.Compile()
 		require.NoError(t, err, name)
 		w := newWorld()
