@@ -17,7 +17,7 @@ type Spec struct {
 	Anywhere  bool                   // a step may run it on another machine (on): it replaces no files, and expects nothing of the host
 	Verb      string                 // what Apply does with the subjects of its changes, such as "renew"; "" without Apply
 	Object    string                 // what these subjects are, in the singular, such as "certificate"
-	Outputs   any                    // zero value of the struct of outputs, whose fields have expr and doc tags; nil if there are none
+	Outputs   any                    // zero value of the struct of outputs, whose fields have expr and doc tags, and stable:"true" if no run changes them; nil if there are none
 	Logged    bool                   // the outputs are evidence: the log has all of them, not only those that other steps use
 	Outdates  bool                   // Apply may make the evidence of earlier steps untrue: it can replace certificates
 	Summary   string                 // one line, without a period

@@ -135,7 +135,7 @@ type seen struct {
 	Have  string   `expr:"have"`
 	Count int      `expr:"count"`
 	Names []string `expr:"names"`
-	Text  string   `expr:"text"`
+	Text  string   `expr:"text" stable:"true"`
 	Span  string   `expr:"span"`
 }
 

@@ -204,7 +204,8 @@ func (s *stepRun) dependsOnPending(e *language.Expression) string {
 		ids = slices.Sorted(maps.Keys(s.h.results))
 	}
 	for _, id := range ids {
-		if result := s.result(s.h.name, id); result.status.isOpen() && !isKnownOfPlace(result, e) {
+		result := s.result(s.h.name, id)
+		if result.status.isOpen() && !isKnownOfPlace(result, e) && !readsOnlyStableOutputs(e, id, result) {
 			return id
 		}
 	}
@@ -231,4 +232,30 @@ func isKnownOfPlace(result *stepResult, e *language.Expression) bool {
 	change, _ := result.outputs.(placeChange)
 	mayDiffer := []string{"hosts", "certificates", "files", "restarts", "backup", "failed"}
 	return change.Active && !slices.ContainsFunc(mayDiffer, func(output string) bool { return e.Members[output] })
+}
+
+// readsOnlyStableOutputs reports whether all that an expression reads of a step's result has the tag stable.
+// The changes of a run do not affect such an output, so a plan knows it although the step is pending.
+func readsOnlyStableOutputs(e *language.Expression, id string, result *stepResult) bool {
+	outputs := reflect.ValueOf(result.outputs)
+	if outputs.Kind() != reflect.Struct {
+		return false
+	}
+	var stable []string
+	for field := range outputs.Type().Fields() {
+		if field.Tag.Get("stable") == "true" {
+			stable = append(stable, field.Tag.Get("expr"))
+		}
+	}
+	readsStableOutput := false
+	for name := range e.Members {
+		if !e.Reads(id, name) {
+			continue
+		}
+		if !slices.Contains(stable, name) {
+			return false
+		}
+		readsStableOutput = true
+	}
+	return readsStableOutput
 }

@@ -95,6 +95,20 @@ func TestPlanChangesNothing(t *testing.T) {
 	require.True(t, w.events[0].Origin.Plan)
 }
 
+func TestPlanKnowsAStableOutputOfAPendingStep(t *testing.T) {
+	rep := newWorld().plan(t, one(`  - {id: a, action: put, with: {key: a, path: /etc/a}}
+  - {id: reads, action: look, with: {reads: /etc/a}}
+  - {id: stable, action: put, with: {key: b, value: "x${steps.reads.text}"}}
+  - {id: other, action: put, with: {key: c, value: "${steps.reads.text + steps.reads.have}"}}
+  - {id: status, action: put, with: {key: d, value: "${steps.reads.text + steps.reads.status}"}}
+`))
+	require.NoError(t, rep.Err)
+	require.Equal(t, []string{
+		"a planned", "reads pending: checked after step a", "stable planned",
+		"other pending: its arguments depend on step reads", "status pending: its arguments depend on step reads",
+	}, statuses(rep, "m1"))
+}
+
 func TestPlanDefersFixableAssertions(t *testing.T) {
 	w := newWorld()
 	w.keys["m1/bad"] = "bad"

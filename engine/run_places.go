@@ -270,27 +270,7 @@ func (s *stepRun) afterRun() placeChange {
 	}
 	c.Active = c.Changing && !s.postponedUntouched(s.plan.Plays, hosts)
 	c.Failed = failed
-	// A hook that needs a working host may undo one at before_run. So it runs if that one has found such a host.
-	if c.Down && s.hasRepairedHost() && slices.ContainsFunc(hosts, s.wasWorkingAtBeforeRun) {
-		c.Down = false
-	}
 	return c
-}
-
-// hasRepairedHost reports whether the run has restarted something on this host, because the built-in playbooks then
-// wait until the node works. That proves nothing if the host has failed, or if the run was interrupted.
-func (s *stepRun) hasRepairedHost() bool {
-	made := s.changesMade([]string{s.h.name})
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	isCutShort := s.h.err != nil || s.interruptLogged
-	return !isCutShort && len(made.Restarts) > 0
-}
-
-// wasWorkingAtBeforeRun reports whether the hooks at before_run could run on a host, and it was not down.
-func (s *stepRun) wasWorkingAtBeforeRun(host string) bool {
-	before := s.changeAt(host, s.step.placed.BeforeRun)
-	return before.Active && !before.Down
 }
 
 // changesMade returns what the watched steps have changed on some hosts, in all attempts, and what is still in place.

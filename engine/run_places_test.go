@@ -185,49 +185,6 @@ func TestEmergencySkipsWhatWouldHoldItUp(t *testing.T) {
 	require.Contains(t, fmt.Sprint(w.events), "these steps of your overlays are skipped: window, a, drain")
 }
 
-// repair restarts something on each host that is due. The step a renews a certificate.
-const repair = `vars: {down: [%s], due: [%s], emergency: %v}
-plays:
-- {name: begin, hosts: masters, steps: [{place: before_run, with: {down: "${host.name in vars.down}", emergency: "${vars.emergency}"}}]}
-- name: repair
-  hosts: masters
-  serial: 1
-  steps:
-  - {id: a, action: set, with: {key: a}, when: host.name in vars.due}
-  - {id: b, action: restart, with: {key: b}, when: host.name in vars.due && %v}
-- {name: end, hosts: masters, steps: [{place: after_run}]}
-`
-
-func TestAfterRunKnowsWhetherItsHostIsStillDown(t *testing.T) {
-	const tell = `{version: 1, insert: [{at: after_run, steps: [{id: tell, action: command, with: {key: "down-${change.down}", harmless: true}}]}]}`
-	for name, c := range map[string]struct {
-		down, due, fails    string
-		emergency, restarts bool
-		want                string
-	}{
-		"repaired":                {down: "m1", due: "m1, m2", restarts: true, want: "m1 say down-false"},
-		"a later host has failed": {down: "m1", due: "m1, m2", restarts: true, fails: "m2 set a", want: "m1 say down-false"},
-		"nothing has restarted":   {down: "m1", due: "m1, m2", want: "m1 say down-true"},
-		"no other host changes":   {down: "m1", due: "m1", restarts: true, want: "m1 say down-true"},
-		"all were down":           {down: "m1, m2", due: "m1, m2", restarts: true, want: "m1 say down-true"},
-		"an emergency":            {down: "m1", due: "m1, m2", restarts: true, emergency: true, want: "m1 say down-true"},
-	} {
-		overlay, err := schema.ParseOverlay(&schema.Source{Name: "site.yaml", Data: []byte(tell)})
-		require.NoError(t, err)
-		book := compiler(t, fmt.Sprintf(repair, c.down, c.due, c.emergency, c.restarts))
-		book.Overlays = []*schema.Overlay{overlay}
-		renews := book.Registry["set"]
-		renews.Object = "certificate"
-		book.Registry["set"] = renews
-		plan, err := book.Compile()
-		require.NoError(t, err, name)
-		w := newWorld()
-		w.fail[c.fails] = -1
-		w.runner().Run(t.Context(), plan, engine.Origin{})
-		require.Contains(t, w.did(), c.want, name)
-	}
-}
-
 func TestGatherReadsExcludedHosts(t *testing.T) {
 	c := compiler(t, `plays:
 - name: all

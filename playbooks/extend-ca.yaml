@@ -96,9 +96,6 @@ plays:
         with:
           node: ${steps?.machine?.node ?? steps.worker.node}
           kubeadm: ${steps?.machine?.kubeadm ?? steps.worker.kubeadm}
-          down: >-
-            ${not steps.chosen.down && not vars.all_at_once &&
-            any(steps?.own_cas?.cas ?? [], .master && .serves && (.expired || .stopped))}
           emergency: ${steps.chosen.down || vars.all_at_once}
 
   # The old and the new certificate verify the same, so hosts may differ for a

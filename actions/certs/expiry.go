@@ -38,7 +38,7 @@ type Expiry struct {
 	DueWithin    string        `expr:"due_within" doc:"the value of the before argument" json:"due_within,omitempty"`
 	StaleCopies  []string      `expr:"stale_copies" examples:"[[/home/ops/.kube/config]]" doc:"files in home directories with an older certificate or CA than admin.conf" json:"stale_copies"`
 	DueCopies    []DueCopy     `expr:"due_copies" doc:"the copies of admin.conf that have a finding" json:"due_copies,omitempty"`
-	Admins       []string      `expr:"admins" examples:"[[ops]]" doc:"the SSH user, the user of sudo and whoever has installed a timer with sudo, if they have a copy of admin.conf, may become root, and are not in users" json:"admins,omitempty"`
+	Admins       []string      `expr:"admins" stable:"true" examples:"[[ops]]" doc:"the SSH user, the user of sudo and whoever has installed a timer with sudo, if they have a copy of admin.conf, may become root, and are not in users" json:"admins,omitempty"`
 	CAs          string        `expr:"cas" doc:"fingerprint of the CA certificates: identical on all control-plane nodes; empty on a worker" json:"cas"`
 	Dir          string        `expr:"certificates_dir" doc:"the certificates directory in use, with symbolic links resolved" json:"certificates_dir"`
 	Node         string        `expr:"node" doc:"the node name" json:"node"`

@@ -79,7 +79,7 @@ func TestGateOfAMasterKnowsThatItIsDown(t *testing.T) {
 func TestPlanOfAnExtensionNamesTheKubeconfigs(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
-	require.Contains(t, s.Ends(0, "plan", "extend-ca", "--set", "ca_validity=9000d"), ".kube/config")
+	require.Contains(t, s.Ends(0, "plan", "extend-ca", "--set", "ca_validity=9000d"), "/root/.kube/config")
 }
 
 func TestHeldExtensionKeepsTheFindingsOfACheck(t *testing.T) {

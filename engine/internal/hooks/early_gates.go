@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"gopkg.in/yaml.v3"
+
 	"certbook/engine/language/reads"
 	"certbook/schema"
 )
@@ -20,10 +22,15 @@ var playsAheadOfHooks = map[string][]string{
 	"rotate-sa-key": {"keys"},
 }
 
+// downBeforeExtension is change.down for these gates in extend-ca. Its before_run does not have that argument,
+// because after_run would inherit it, and would skip hooks on a node that the run has repaired.
+const downBeforeExtension = `${any(steps?.own_cas?.cas ?? [], .master && .serves && (.expired || .stopped))}`
+
 // earlyGates returns the steps with which a play has to begin, if it is ahead of the hooks. play is its index.
 func (e *expander) earlyGates(play int) []schema.Step {
 	plays := e.book.Plays
-	isAhead := slices.Contains(playsAheadOfHooks[cmp.Or(e.book.BasedOn.Value, e.book.Name.Value)], plays[play].Name.Value)
+	builtIn := cmp.Or(e.book.BasedOn.Value, e.book.Name.Value)
+	isAhead := slices.Contains(playsAheadOfHooks[builtIn], plays[play].Name.Value)
 	beforeRun := slices.IndexFunc(plays[:play], func(p schema.Play) bool { return len(p.Places) > 0 && p.Places[0].Name == schema.BeforeRun })
 	if !isAhead || beforeRun < 0 || len(plays[play].Places) > 0 {
 		return nil
@@ -38,10 +45,20 @@ func (e *expander) earlyGates(play int) []schema.Step {
 	if !place.With["stage"].IsNull() { // New keys are the beginning of a rotation, wherever it is to end.
 		place.With["stage"] = schema.Literal("trust", "<before_host>")
 	}
+	hasReadCAs := slices.ContainsFunc(stepsOf(plays[:play]), hasID("own_cas"))
+	if builtIn == "extend-ca" && hasReadCAs && place.With["down"].IsNull() {
+		place.With["down"] = expression(downBeforeExtension, place.Pos)
+	}
 	opener := e.newOpenerStep(play, place, place.Name)
 	e.placed[opener.ID.Value].OnlyGates = true
 	e.placed[opener.ID.Value].HoldingUp = nil // The other openers name those.
 	return append([]schema.Step{opener}, e.copiesAt(play, place, opener, gates)...)
+}
+
+// expression returns an argument with an expression, as if it were written at a position of the playbook.
+func expression(text string, at schema.Pos) schema.Value {
+	node := yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text, Line: at.Line, Column: at.Column}
+	return schema.Value{Node: &node, Source: at.Source}
 }
 
 // stepsThatCanRunIn returns the gates and queries at before_host that have all they need at the beginning of a play.
