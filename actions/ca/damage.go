@@ -6,6 +6,7 @@ import (
 
 	"certbook/actions/internal/quorum"
 	"certbook/actions/kube"
+	"certbook/actions/kube/catalog"
 	"certbook/actions/kube/pki"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -35,4 +36,16 @@ func findOutage(ctx context.Context, p engine.Probe, layout kube.Layout, found [
 		stopped:   map[string]bool{pki.EtcdCA: etcdIsDown || verdicts.TakeDown(kube.Etcd), pki.ClusterCA: isDown(kube.APIServer)},
 		etcdWorks: !etcdIsDown && !quorum.MountIsRemoved(ctx, p, layout),
 	}
+}
+
+// stopsAComponent reports whether a component of the control plane, or the kubelet, needs a certificate with which no
+// handshake succeeds.
+func stopsAComponent(layout kube.Layout, found []kube.Found, now time.Time) bool {
+	for _, f := range found {
+		isIgnored := f.Name == catalog.KubeletConf && layout.IgnoresKubeletConf(found, now)
+		if !isIgnored && layout.Verdict(f, f.State(now, 0)).Effect == catalog.StopsNow {
+			return true
+		}
+	}
+	return false
 }

@@ -32,6 +32,8 @@ type reading struct {
 
 	Down bool `expr:"down" doc:"whether damaged or expired certificates keep the etcd or the API server of this node from serving" json:"down,omitempty"`
 
+	Impaired bool `expr:"impaired" doc:"whether it is down, or its kubelet, scheduler or controller manager has an expired or rejected certificate" json:"impaired,omitempty"`
+
 	EtcdWorks bool `expr:"etcd_works" doc:"whether this node has such certificates, and its etcd member is healthy anyway" json:"etcd_works,omitempty"`
 
 	EtcdMember bool   `expr:"etcd_member" doc:"whether an etcd member runs on the host" json:"etcd_member"`
@@ -86,6 +88,7 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		found = examined.Found
 		down = findOutage(ctx, p, layout, found, pairs, now)
 		out.Down = down.stopped[pki.EtcdCA] || down.stopped[pki.ClusterCA]
+		out.Impaired = out.Down || stopsAComponent(layout, found, now)
 		out.EtcdWorks = down.etcdWorks
 	}
 	for _, name := range pki.Names {

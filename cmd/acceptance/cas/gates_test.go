@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,31 +55,57 @@ func TestGateOfAHostHoldsItsCAs(t *testing.T) {
 	}
 }
 
-func TestGateOfAMasterKnowsThatItIsDown(t *testing.T) {
-	t.Parallel()
-	s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+// expire replaces the first certificate in a file of m1 with one that has expired, and keeps the rest of the file.
+func expire(t *testing.T, s clitest.Sandbox, file string) {
+	t.Helper()
 	ca, err := tls.LoadX509KeyPair(s.PKI("m1", "ca.crt"), s.PKI("m1", "ca.key"))
 	require.NoError(t, err)
-	api, err := tls.LoadX509KeyPair(s.PKI("m1", "apiserver.crt"), s.PKI("m1", "apiserver.key"))
+	path, err := filepath.EvalSymlinks(filepath.Join(s.Dir, "m1", file))
 	require.NoError(t, err)
-	api.Leaf.NotAfter = time.Now().Add(-time.Minute)
-	expired, err := x509.CreateCertificate(rand.Reader, api.Leaf, ca.Leaf, api.Leaf.PublicKey, ca.PrivateKey)
+	data, err := os.ReadFile(path)
 	require.NoError(t, err)
-	nodetest.Put(t, s.PKI("m1", "apiserver.crt"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: expired})), 0o644)
+	block, rest := pem.Decode(data)
+	leaf, err := x509.ParseCertificate(block.Bytes)
+	require.NoError(t, err)
+	leaf.NotAfter = time.Now().Add(-time.Minute)
+	block.Bytes, err = x509.CreateCertificate(rand.Reader, leaf, ca.Leaf, leaf.PublicKey, ca.PrivateKey)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(path, append(pem.EncodeToMemory(block), rest...), 0o600))
+}
 
-	const askUnlessDown = `{id: ask, action: run-command, when: not change.down, with: {argv: [test, "${host.name}", "!=", m1], read_only: true}},
-		{id: hold, action: postpone, when: steps.ask.stdout contains vars.frozen, with: {reason: not today}}`
-	afterRun := filepath.Join(t.TempDir(), "after.yaml")
-	nodetest.Put(t, afterRun, `{version: 1, insert: [{at: after_run, steps: [
-		{id: note, action: write-file, when: not change.down, with: {dest: /noted, text: done}}]}]}`, 0o600)
+func TestGateOfAMasterKnowsThatItIsDown(t *testing.T) {
+	t.Parallel()
+	const holdUnlessDown = `{id: hold, action: postpone, when: host.name == vars.frozen && not change.down, with: {reason: not today}}`
+	for _, file := range []string{"etc/kubernetes/pki/apiserver.crt", "var/lib/kubelet/pki/kubelet-client-current.pem"} {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			t.Parallel()
+			s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+			afterRun := filepath.Join(t.TempDir(), "after.yaml")
+			nodetest.Put(t, afterRun, `{version: 1, insert: [{at: after_run, steps: [
+				{id: note, action: write-file, when: not change.down, with: {dest: /noted, text: done}}]}]}`, 0o600)
+			options := []string{"--yes", "--set", "ca_validity=9000d", "-f", gatesAtBeforeHost(t, holdUnlessDown), "-f", afterRun, "--set", "frozen=m1"}
 
-	s.Ends(0, "run", "extend-ca", "--yes", "--set", "ca_validity=9000d", "-f", gatesAtBeforeHost(t, askUnlessDown), "-f", afterRun)
-	require.FileExists(t, filepath.Join(s.Dir, "m1/noted"), "the node works again after the run")
+			before := s.KubernetesFiles()
+			s.Ends(clitest.AttentionCode, append([]string{"run", "extend-ca"}, options...)...)
+			require.True(t, maps.Equal(before, s.KubernetesFiles()), "the gate of a healthy node holds the CAs")
+
+			_, builtIn, _ := clitest.Certbook(t, "playbooks", "extend-ca")
+			renamed := filepath.Join(t.TempDir(), "copy.yaml")
+			nodetest.Put(t, renamed, strings.ReplaceAll(builtIn, "own_cas", "my_cas"), 0o600)
+			expire(t, s, file)
+			s.Ends(0, append([]string{"run", renamed}, options...)...)
+			require.FileExists(t, filepath.Join(s.Dir, "m1/noted"), "the node works again after the run")
+		})
+	}
 }
 
 func TestPlanOfAnExtensionNamesTheKubeconfigs(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewSandbox(t, 300*24*time.Hour, func(string) {})
+	admin, err := os.ReadFile(filepath.Join(s.Dir, "m1/etc/kubernetes/admin.conf"))
+	require.NoError(t, err)
+	nodetest.Put(t, filepath.Join(s.Dir, "m1/root/.kube/config"), string(admin), 0o600)
+
 	require.Contains(t, s.Ends(0, "plan", "extend-ca", "--set", "ca_validity=9000d"), "/root/.kube/config")
 }
 

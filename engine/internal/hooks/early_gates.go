@@ -22,10 +22,6 @@ var playsAheadOfHooks = map[string][]string{
 	"rotate-sa-key": {"keys"},
 }
 
-// downBeforeExtension is change.down for these gates in extend-ca. Its before_run does not have that argument,
-// because after_run would inherit it, and would skip hooks on a node that the run has repaired.
-const downBeforeExtension = `${any(steps?.own_cas?.cas ?? [], .master && .serves && (.expired || .stopped))}`
-
 // earlyGates returns the steps with which a play has to begin, if it is ahead of the hooks. play is its index.
 func (e *expander) earlyGates(play int) []schema.Step {
 	plays := e.book.Plays
@@ -41,13 +37,13 @@ func (e *expander) earlyGates(play int) []schema.Step {
 	}
 
 	place := plays[beforeRun].Places[0] // Its arguments fit every host.
-	place.Name, place.Previous, place.With = schema.BeforeHost, "", maps.Clone(place.With)
+	place.Name, place.Previous, place.With = schema.BeforeHost, "", schema.Arguments{}
+	maps.Copy(place.With, plays[beforeRun].Places[0].With)
 	if !place.With["stage"].IsNull() { // New keys are the beginning of a rotation, wherever it is to end.
 		place.With["stage"] = schema.Literal("trust", "<before_host>")
 	}
-	hasReadCAs := slices.ContainsFunc(stepsOf(plays[:play]), hasID("own_cas"))
-	if builtIn == "extend-ca" && hasReadCAs && place.With["down"].IsNull() {
-		place.With["down"] = expression(downBeforeExtension, place.Pos)
+	if builtIn == "extend-ca" && place.With["down"].IsNull() {
+		setDown(&place, stepsOf(plays[:play]))
 	}
 	opener := e.newOpenerStep(play, place, place.Name)
 	e.placed[opener.ID.Value].OnlyGates = true
@@ -55,10 +51,18 @@ func (e *expander) earlyGates(play int) []schema.Step {
 	return append([]schema.Step{opener}, e.copiesAt(play, place, opener, gates)...)
 }
 
-// expression returns an argument with an expression, as if it were written at a position of the playbook.
-func expression(text string, at schema.Pos) schema.Value {
-	node := yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text, Line: at.Line, Column: at.Column}
-	return schema.Value{Node: &node, Source: at.Source}
+// setDown lets a hook point take change.down from the earlier step that has read the CAs. before_run of extend-ca does
+// not have that argument, because after_run would inherit it, and skip hooks on a node that the run has repaired.
+func setDown(place *schema.Place, earlier []schema.Step) {
+	for _, step := range earlier {
+		if step.Action.Value != "read-cas" {
+			continue
+		}
+		text := "${steps?." + step.ID.Value + "?.impaired ?? false}"
+		node := yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text, Line: place.Pos.Line, Column: place.Pos.Column}
+		place.With["down"] = schema.Value{Node: &node, Source: place.Pos.Source}
+		return
+	}
 }
 
 // stepsThatCanRunIn returns the gates and queries at before_host that have all they need at the beginning of a play.
