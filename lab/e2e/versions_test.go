@@ -92,10 +92,10 @@ func renewAlive(t *testing.T, pace time.Duration) {
 	}
 
 	r := succeeds(t)
-	require.Less(t, time.Now(), ends, "the old certificates must outlast the run")
 	balanced.more(t, 3*lifeRate)
 	balanced.end()
 	quorum.end()
+	require.Less(t, time.Now(), ends, "the old certificates must outlast the run, and the watch of etcd that uses one")
 	var down time.Duration
 	for _, p := range direct {
 		p.end()
