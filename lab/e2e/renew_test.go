@@ -80,10 +80,10 @@ done`)
 
 	all := len(restarted) == 4
 	r := succeeds(t, "--set", "kubeconfig_users=[ops]", "--set", fmt.Sprintf("restart_all=%v", all))
-	require.Less(t, time.Now(), ends, "the old certificates must outlast the run")
 	balanced.more(t, 3*rate) // also after it
 	balanced.end()
 	quorum.end()
+	require.Less(t, time.Now(), ends, "the old certificates must outlast the run, and the watch of etcd that uses one")
 	for _, p := range direct {
 		p.end()
 	}
