@@ -161,8 +161,8 @@ func TestTemporalHalt(t *testing.T) {
 		u.want(5, now, start+" --restart")
 		require.NoFileExists(u, u.path("prod/made"))
 
-		u.run(now, start+" --dismiss dev") // The exit code still tells of dev.
-		finished := u.parseStatus(u.run(now, "status -o json "+fleet).stdout)
+		u.want(3, now, start+" --dismiss dev") // The dismissed cluster still needs attention.
+		finished := u.parseStatus(u.want(3, now, "status -o json "+fleet).stdout)
 		require.Equal(u, "complete", finished.Rollout.Phase)
 		require.FileExists(u, u.path("prod/made"))
 	})
