@@ -70,10 +70,12 @@ func rollBackRenewal(t *testing.T) time.Duration {
 }
 
 // renewAlive renews under load, holds the plan to its word, and lets the old certificates expire.
-// pace is what one master takes on this machine.
+// pace is what one master takes on this machine without load.
 func renewAlive(t *testing.T, pace time.Duration) {
 	t.Helper()
-	left := 4*pace + 40*time.Second
+	// The clients share the processors with the nodes, so each of the three masters takes up to twice as long.
+	// The additional minute is for the plan, and for the requests after the run.
+	left := 3*2*pace + time.Minute
 	lasts := left + 70*time.Second
 	if strings.HasPrefix(lab.Version, "1.20.") { // its kubelet starts pods slowly without an API
 		lasts += time.Minute
