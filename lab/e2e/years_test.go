@@ -107,8 +107,7 @@ func TestExtendCAUnderLoad(t *testing.T) { shapes(t, extendUnderLoad) }
 
 func extendUnderLoad(t *testing.T) {
 	extend := []string{"extend-ca", "--set", "exchange=" + t.TempDir()}
-	// On two slow cores, the masters of 1.20 alone take six minutes. The worker still needs the old CAs after that.
-	ends := time.Now().Add(12 * time.Minute)
+	ends := time.Now().Add(7 * time.Minute)
 	endCAs(t, ends)
 	leading(t)
 	system, other := holdCA(t, "DaemonSet", "kube-system"), holdCA(t, "Deployment", "default")
