@@ -73,7 +73,7 @@ func rollBackRenewal(t *testing.T) time.Duration {
 // pace is what one master takes on this machine without load.
 func renewAlive(t *testing.T, pace time.Duration) {
 	t.Helper()
-	// The clients share the processors with the nodes, so each of the three masters takes up to twice as long.
+	// The clients share the processors with the nodes, so each of the three masters takes about twice as long.
 	// The additional minute is for the plan, and for the requests after the run.
 	left := 3*2*pace + time.Minute
 	lasts := left + 70*time.Second
