@@ -107,7 +107,8 @@ func TestExtendCAUnderLoad(t *testing.T) { shapes(t, extendUnderLoad) }
 
 func extendUnderLoad(t *testing.T) {
 	extend := []string{"extend-ca", "--set", "exchange=" + t.TempDir()}
-	ends := time.Now().Add(7 * time.Minute)
+	// Both runs must end before the old CAs do. Their time depends on the machine, because the clients share it with the nodes.
+	ends := time.Now().Add(12 * time.Minute)
 	endCAs(t, ends)
 	leading(t)
 	system, other := holdCA(t, "DaemonSet", "kube-system"), holdCA(t, "Deployment", "default")
