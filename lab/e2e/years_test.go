@@ -107,7 +107,8 @@ func TestExtendCAUnderLoad(t *testing.T) { shapes(t, extendUnderLoad) }
 
 func extendUnderLoad(t *testing.T) {
 	extend := []string{"extend-ca", "--set", "exchange=" + t.TempDir()}
-	// Both runs must end before the old CAs do. Their time depends on the machine, because the clients share it with the nodes.
+	// The old CAs must outlast the run for the masters and the later run for the worker.
+	// How long these take depends on the machine, because the clients share its processors with the nodes.
 	ends := time.Now().Add(12 * time.Minute)
 	endCAs(t, ends)
 	leading(t)
